@@ -61,6 +61,7 @@ import type { Tracing } from "./tracing/spans.js";
 
 /** Every method of the public API with its handler. */
 export function publicRoutes(group: Group, traces: Tracing | undefined): Route[] {
+  const { clock } = group;
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [
     audit(group.guard),
@@ -75,32 +76,32 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
   const live = liveService(group);
   return [
     ...traced(nativeRoutes(group)),
-    ...methodRoutes(WorkerService, workerMethods(group), tracing),
-    ...serviceRoutes(JobService, jobService(group), interceptors),
-    ...serviceRoutes(QueueService, queueService(group), interceptors),
-    ...serviceRoutes(ScheduleService, scheduleService(group), interceptors),
-    ...serviceRoutes(BatchService, batchService(group), interceptors),
-    ...serviceRoutes(BulkService, bulkService(group), interceptors),
-    ...serviceRoutes(SearchService, searchService(group), interceptors),
-    ...serviceRoutes(StatsService, statsService(group), interceptors),
-    ...serviceRoutes(EventService, eventService(group), interceptors),
-    ...serviceRoutes(ExplainService, explainService(group), interceptors),
+    ...methodRoutes(clock, WorkerService, workerMethods(group), tracing),
+    ...serviceRoutes(clock, JobService, jobService(group), interceptors),
+    ...serviceRoutes(clock, QueueService, queueService(group), interceptors),
+    ...serviceRoutes(clock, ScheduleService, scheduleService(group), interceptors),
+    ...serviceRoutes(clock, BatchService, batchService(group), interceptors),
+    ...serviceRoutes(clock, BulkService, bulkService(group), interceptors),
+    ...serviceRoutes(clock, SearchService, searchService(group), interceptors),
+    ...serviceRoutes(clock, StatsService, statsService(group), interceptors),
+    ...serviceRoutes(clock, EventService, eventService(group), interceptors),
+    ...serviceRoutes(clock, ExplainService, explainService(group), interceptors),
     live.watch,
-    ...methodRoutes(LiveService, live.poll, interceptors),
-    ...serviceRoutes(WebhookService, webhookService(group), interceptors),
-    ...serviceRoutes(SubscriptionService, subscriptionService(group), interceptors),
-    ...serviceRoutes(AgentService, agentService(group), interceptors),
-    ...serviceRoutes(BudgetService, budgetService(group), interceptors),
-    ...serviceRoutes(ClusterService, clusterService(group), interceptors),
-    ...serviceRoutes(AuthService, authService(group), ofAccess),
-    ...serviceRoutes(NamespaceService, namespaceService(group), ofAccess),
-    ...serviceRoutes(AdminService, adminService(group), interceptors),
-    ...serviceRoutes(DevService, devService(group), interceptors),
+    ...methodRoutes(clock, LiveService, live.poll, interceptors),
+    ...serviceRoutes(clock, WebhookService, webhookService(group), interceptors),
+    ...serviceRoutes(clock, SubscriptionService, subscriptionService(group), interceptors),
+    ...serviceRoutes(clock, AgentService, agentService(group), interceptors),
+    ...serviceRoutes(clock, BudgetService, budgetService(group), interceptors),
+    ...serviceRoutes(clock, ClusterService, clusterService(group), interceptors),
+    ...serviceRoutes(clock, AuthService, authService(group), ofAccess),
+    ...serviceRoutes(clock, NamespaceService, namespaceService(group), ofAccess),
+    ...serviceRoutes(clock, AdminService, adminService(group), interceptors),
+    ...serviceRoutes(clock, DevService, devService(group), interceptors),
     ...traced(taskRoutes(group)),
     { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
     { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
-    ...serviceRoutes(CodeqSubscriptionService, codeqSubscriptionService(group), ofCodeq),
-    ...serviceRoutes(OperationService, operationService(group), ofCodeq),
+    ...serviceRoutes(clock, CodeqSubscriptionService, codeqSubscriptionService(group), ofCodeq),
+    ...serviceRoutes(clock, OperationService, operationService(group), ofCodeq),
   ];
 }
 

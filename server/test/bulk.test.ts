@@ -4,6 +4,7 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { bulkBlockJobs } from "@corvo/protocol";
 import { beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
@@ -31,12 +32,9 @@ async function states(queue: string): Promise<Record<string, number>> {
   return found;
 }
 
-async function ended(id: string) {
-  for (;;) {
-    const { json } = await rest.get(`bulk/${id}`);
-    if (json.status !== "running") return json;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+async function ended(id: string, at = server) {
+  await at.idle();
+  return (await at.rest.get(`bulk/${id}`)).json;
 }
 
 describe("POST /jobs/bulk with ids", () => {
@@ -282,28 +280,17 @@ describe("in the background", () => {
   });
 
   it("goes on after a restart, and stops when it is cancelled", async () => {
-    const one = await serve();
-    const { json } = await one.rest.post("enqueue/batch", {
-      jobs: Array.from({ length: 512 }, () => ({ queue: "q" })),
-    });
-    let all: string[] = json.job_ids;
-    for (let i = 0; i < 19; i++)
-      all = all.concat(
-        (await one.rest.post("enqueue/batch", { jobs: Array.from({ length: 500 }, () => ({ queue: "q" })) })).json
-          .job_ids,
-      );
-    const begun = await one.rest.post("jobs/bulk", { action: "cancel", job_ids: all, async: true });
+    const one = await serve({ "read-view": "false" });
+    const jobs = Array(3 * bulkBlockJobs).fill({ queue: "q" });
+    const { job_ids } = (await one.rest.post("enqueue/batch", { jobs })).json;
+    // The task is spread over time, so it is still running when the server stops.
+    const begun = await one.rest.post("jobs/bulk", { action: "cancel", job_ids, async: true, spread_ms: 2000 });
     const id = begun.json.bulk_operation_id;
+    expect(await ended(id, one)).toMatchObject({ status: "running", processed: jobs.length / 2 });
     await one.stop();
-    const two = await serve({}, one.dir);
-    for (;;) {
-      const task = (await two.rest.get(`bulk/${id}`)).json;
-      if (task.status === "completed") {
-        expect(task.affected).toBe(all.length);
-        break;
-      }
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
+    const two = await serve({ "read-view": "false" }, one.dir);
+    await two.advance(1000);
+    expect(await ended(id, two)).toMatchObject({ status: "completed", affected: jobs.length });
     expect((await two.rest.post(`bulk/${id}/cancel`)).json).toEqual({ status: "completed" });
     await two.stop();
   });

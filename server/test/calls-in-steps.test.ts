@@ -11,9 +11,8 @@ afterEach(() => vi.restoreAllMocks());
 const codeq = (path: string, body: object, key: string) => call("POST", `/../../v1/codeq/${path}`, body, as(key));
 const queueOf = async (name: string, headers = admin) =>
   (await call("GET", "/queues", undefined, headers)).json.find((queue: { name: string }) => queue.name === name);
-/** A record is written after its call was answered. Entries are applied in order, so it is there once a later change is. */
 async function recordsOf(name: string): Promise<{ status_code: number; role: string }[]> {
-  await call("POST", "/enqueue", { queue: "later" }, admin);
+  await auth.server.idle();
   return (await call("GET", `/audit-logs?principal=${name}`, undefined, admin)).json.audit_logs ?? [];
 }
 const revoke = (key_hash: string) => call("DELETE", "/auth/keys", { key_hash }, admin);

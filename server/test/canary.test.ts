@@ -45,8 +45,7 @@ describe("a canary: some jobs of a preview first, then the others", () => {
     await rest.post(`fail/${(await rest.take(queue)).job_id}`, { error: "again" });
     await rest.post(`jobs/${ids[2]}/retry`);
     const done = await bulk({ action: "retry", token, unchanged: true, async });
-    for (let task = done; async && task.status !== "completed"; )
-      task = (await rest.get(`bulk/${done.bulk_operation_id}`)).json;
+    await server.idle();
     expect(await states(ids)).toEqual(["completed", "dead", "pending", "pending"]);
     if (!async) expect([done.affected, done.skipped]).toEqual([1, { wrong_state: 3 }]);
   });
@@ -54,6 +53,7 @@ describe("a canary: some jobs of a preview first, then the others", () => {
   it("skips a live job that has run since the preview", async () => {
     const ids = [await rest.add("live"), await rest.add("live")];
     const { token } = await preview({ queue: "live" }, "cancel");
+    await server.advance(1); // A change of a live job is recognized by its time.
     await rest.post(`fail/${(await rest.take("live")).job_id}`, { error: "e" });
     await rest.post(`jobs/${ids[0]}/retry`);
     expect((await bulk({ action: "cancel", token, unchanged: true })).affected).toBe(1);
@@ -68,22 +68,19 @@ describe("a canary: some jobs of a preview first, then the others", () => {
 
 it("spreads an action over time, and names its reason in the events", async () => {
   const ids = await die("spread", 4);
-  const startMs = Date.now();
   const { bulk_operation_id: id } = await bulk({
     action: "retry",
     job_ids: ids,
     spread_ms: 3000,
     note: "SMTP is back",
   });
-  let task = (await rest.get(`bulk/${id}`)).json;
-  expect([task.spread_ms, task.note]).toEqual([3000, "SMTP is back"]);
-  const steps = new Set<number>();
-  for (; task.status === "running"; task = (await rest.get(`bulk/${id}`)).json) {
-    steps.add(task.processed);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  expect(Date.now() - startMs).toBeGreaterThanOrEqual(1900);
-  expect(steps.size).toBeGreaterThanOrEqual(2);
+  const task = async () => (await rest.get(`bulk/${id}`)).json;
+  await server.idle();
+  expect(await task()).toMatchObject({ spread_ms: 3000, note: "SMTP is back", status: "running", processed: 2 });
+  await server.advance(1000);
+  expect(await task()).toMatchObject({ status: "running", processed: 3 });
+  await server.advance(1000);
+  expect(await task()).toMatchObject({ status: "completed", processed: 4 });
   const events = (await rest.get("cluster/events?queues=spread&types=retried")).json.events;
   expect(events.map((one: { reason: string }) => one.reason)).toEqual(Array(4).fill("SMTP is back"));
 });
@@ -99,7 +96,7 @@ describe("groups of errors", () => {
     const set = (body: object) => rest.post(`errors/${group.id}`, body);
     expect((await set({ state: "resolved", note: "new password" })).json.status).toBe("ok");
     expect(await groupOf("grouped")).toMatchObject({ state: "resolved", note: "new password" });
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await server.advance(5);
     await die("grouped", 1);
     expect(await groupOf("grouped")).toMatchObject({ state: "regressed", note: "new password", failures: 3 });
     expect((await set({ state: "muted" })).status).toBe(200);
@@ -140,10 +137,10 @@ it("a failed attempt names its worker, the worker's version and when it started"
 
 it("says since when a job is held", async () => {
   const id = await rest.add("waiting");
-  const beforeMs = Date.now();
+  await server.advance(5);
   await rest.post(`jobs/${id}/hold`);
   const { jobs } = (await rest.post("jobs/search", { queue: "waiting" })).json;
-  expect(Date.parse(jobs[0].held_at)).toBeGreaterThanOrEqual(beforeMs - 1);
+  expect(Date.parse(jobs[0].held_at)).toBe(server.clock.nowMs());
   await rest.post(`jobs/${id}/approve`);
   expect((await rest.post("jobs/search", { queue: "waiting" })).json.jobs[0].held_at).toBeUndefined();
 });

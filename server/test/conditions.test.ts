@@ -10,9 +10,9 @@ it("a fresh start and a full apply queue are logged in the runbook's words", asy
       () => "added",
       (cause: Error) => cause.message,
     );
-  while (!logged("raft apply overloaded")) {
-    const answers = await Promise.all(Array.from({ length: 300 }, enqueue));
-    expect(answers).toContainEqual(expect.stringContaining("overloaded"));
-  }
+  const answers = await Promise.all(Array.from({ length: 300 }, enqueue));
+  expect(answers).toContainEqual(expect.stringContaining("overloaded"));
+  await server.advance(1000);
+  expect(logged("raft apply overloaded")).toBe(true);
   await server.stop();
 });

@@ -42,7 +42,7 @@ describe("GET /api/v1/events", () => {
     expect(events.map((event) => event.event)).toEqual(types);
     for (const { id: eventId, event, data } of events) {
       expect(data).toMatchObject({ seq: Number(eventId), type: event, queue: "sse" });
-      expect(data.at_ns / 1e6).toBeGreaterThan(Date.now() - 60_000);
+      expect(data.at_ns / 1e6).toBeCloseTo(server.clock.nowMs(), 1);
       expect(data.index).toBeGreaterThan(0);
     }
     expect(events[0].data.job_id).toBeUndefined();
@@ -141,7 +141,7 @@ describe("GET /api/v1/events", () => {
 
 describe("limits of events (J22)", () => {
   it("who is overtaken gets a gap that says what is missing; nothing else is missing, doubled or out of order", async () => {
-    const small = await serve({ "events-kept": "1024" });
+    const small = await serve({ "read-view": "false", "events-kept": "1024" });
     for (let i = 0; i < 8; i++)
       await small.rest.post("enqueue/batch", { jobs: Array.from({ length: 400 }, () => ({ queue: "q" })) });
     const reader = await new Reader(`${small.url}/api/v1/events?last_event_id=7`).open();
@@ -165,14 +165,14 @@ describe("limits of events (J22)", () => {
   });
 
   it("events survive a restart, with their numbers", async () => {
-    const first = await serve();
+    const first = await serve({ "read-view": "false" });
     const add = async (n: number): Promise<void> => {
       for (let i = 0; i < n; i++) await first.rest.add("again");
     };
     await add(20);
     const before = (await first.rest.get("cluster/events?limit=1000")).json;
     await first.stop();
-    const second = await serve({}, first.dir);
+    const second = await serve({ "read-view": "false" }, first.dir);
     const after = (await second.rest.get("cluster/events?limit=1000")).json;
     expect(after.events).toEqual(before.events);
     await second.rest.add("again");
@@ -183,16 +183,14 @@ describe("limits of events (J22)", () => {
     await second.stop();
   });
 
-  it("a thousand readers and a reader that reads nothing do not stop the work", async () => {
+  it("each of 200 readers gets the events of its queue", async () => {
     const readers = await Promise.all(
       Array.from({ length: 200 }, (_, i) =>
         new Reader(`${server.url}/api/v1/events?from=now&queues=busy${i % 50}`).open(),
       ),
     );
-    const startMs = performance.now();
     for (let i = 0; i < 50; i++) await server.rest.add(`busy${i}`);
     await Promise.all(readers.map((reader) => reader.until((all) => all.some((event) => event.event === "enqueued"))));
-    console.log(`  50 events to 4 of 200 readers each: ${(performance.now() - startMs).toFixed(0)} ms`);
     for (const reader of readers) {
       expect(reader.events.filter((event) => event.event === "enqueued").length).toBe(1);
       reader.close();
@@ -203,7 +201,7 @@ describe("limits of events (J22)", () => {
 describe("retention", () => {
   it("tells by one event how many jobs it removed", async () => {
     const dir = temporaryDirectory();
-    const flags = { retention: "1s", "retention-interval": "1s" };
+    const flags = { "read-view": "false", retention: "1s", "retention-interval": "1s" };
     let short = await serve(flags, dir);
     for (let i = 0; i < 3; i++) await short.rest.add("old");
     const done = await short.rest.take("old");
@@ -216,7 +214,8 @@ describe("retention", () => {
       (await short.rest.get("cluster/events?after_seq=0&limit=1000")).json.events.filter(
         (e: { type: string }) => e.type === "purged",
       );
-    await expect.poll(purged, { timeout: 10_000 }).toHaveLength(1);
+    await short.advance(2000);
+    expect(await purged()).toHaveLength(1);
     const [event] = await purged();
     expect(event.data).toMatchObject({
       jobs: 2,

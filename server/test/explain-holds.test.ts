@@ -17,7 +17,9 @@ it("explain names the budget, the policy and the guardrail that holds a job", as
   const second = await server.rest.add("spent");
   await server.rest.take("spent");
   await server.rest.post(`ack/${first}`, { usage: { cost_usd: 2 } });
-  expect((await server.rest.post("fetch", { queues: ["spent"], worker_id: "w", timeout: 1 })).status).toBe(204);
+  expect(
+    (await server.timeOut(server.rest.post("fetch", { queues: ["spent"], worker_id: "w", timeout: 1 }))).status,
+  ).toBe(204);
   const [budget] = await reasons(second);
   expect(budget).toMatchObject({
     code: "budget_spent",

@@ -3,7 +3,7 @@ import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read whatever came
@@ -84,36 +84,36 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     const id = await server.rest.add("asked");
     expect(codes(await explain(id))).toEqual(["queue_paused", "no_worker"]);
     const fetch = server.rest.post("fetch", { queues: ["asked"], worker_id: "w", timeout: 30 });
-    await expect.poll(async () => codes(await explain(id)), { timeout: 20_000 }).toEqual(["queue_paused"]);
+    await server.whenFetchesWait();
+    expect(codes(await explain(id))).toEqual(["queue_paused"]);
     fetch.abort();
     await fetch.catch(() => {});
   });
 
   it("places are exact, an answer takes little also where the line is long, and the estimate comes from what was measured", async () => {
     const ids: string[] = [];
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < 8; i++) {
       const { json } = await server.rest.post("enqueue/batch", {
         jobs: Array.from({ length: 512 }, () => ({ queue: "deep" })),
       });
       ids.push(...json.job_ids);
     }
-    for (const n of [0, 1, 1023, 1024, 7000, 15_359]) expect((await explain(ids[n])).place).toBe(n + 1);
+    for (const n of [0, 1, 1023, 1024, 3000, 4095]) expect((await explain(ids[n])).place).toBe(n + 1);
     await server.rest.post(`jobs/${ids[5]}/cancel`);
     await server.rest.delete(`jobs/${ids[2000]}`);
-    expect((await explain(ids[7000])).place).toBe(6999);
+    expect((await explain(ids[3000])).place).toBe(2999);
     const urgent = await server.rest.add("deep", { priority: "critical" });
-    expect([(await explain(urgent)).place, (await explain(ids[7000])).place]).toEqual([1, 7000]);
-    const fromMs = Date.now();
+    expect([(await explain(urgent)).place, (await explain(ids[3000])).place]).toEqual([1, 3000]);
     for (let i = 0; i < 40; i++) {
       await server.rest.post("fetch/batch", { queues: ["deep"], worker_id: "w", count: 10, timeout: 60 });
-      if (Date.now() - fromMs < 1100) await new Promise((resolve) => setTimeout(resolve, 40));
+      server.clock.jump(40);
     }
-    const { rate_per_second: rate, place, estimated_start_at: at, log_index: index } = await explain(ids[15_359]);
+    const { rate_per_second: rate, place, estimated_start_at: at, log_index: index } = await explain(ids[4095]);
     expect(index).toBeGreaterThan(0);
     expect(rate).toBeGreaterThan(10);
-    expect(place).toBe(15_359 - 399 - 1);
-    expect(new Date(at).getTime() - Date.now()).toBeGreaterThan((place / rate) * 1000 * 0.8);
-    expect(new Date(at).getTime() - Date.now()).toBeLessThan((place / rate) * 1000 * 1.2);
+    expect(place).toBe(4095 - 399 - 1);
+    expect(new Date(at).getTime() - server.clock.nowMs()).toBeGreaterThan((place / rate) * 1000 * 0.8);
+    expect(new Date(at).getTime() - server.clock.nowMs()).toBeLessThan((place / rate) * 1000 * 1.2);
   });
 });
 

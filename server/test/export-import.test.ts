@@ -3,12 +3,15 @@ import { Engine, type JobRecord, type Reads } from "@corvo/engine";
 import { ChainSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, parseJobId } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { proving, scaled } from "../../tools/scale.js";
 import { CallLimits } from "../src/auth/call-limits.js";
 import { rateLimited } from "../src/auth/token-buckets.js";
 import { ReadTurns } from "../src/read-turns.js";
-import { clients, serve } from "./harness.js";
+import { clients, serve as serveWith } from "./harness.js";
 import type { Rest } from "./rest.js";
 
+/** Exports and imports do not use the search index. */
+const serve = (flags: Record<string, string> = {}) => serveWith({ "read-view": "false", ...flags });
 const unfinished = "?state=pending,active,retrying,scheduled";
 const allReads = Object.getPrototypeOf(Object.getPrototypeOf(Engine.prototype)) as Reads;
 const exported = async (rest: Rest) => await rest.get("admin/backup?format=json");
@@ -102,22 +105,25 @@ it.each([unfinished, ""])("a chain goes on where it was, and each step runs once
   ]);
 });
 
-it.each(["1", "4"])("dependencies and parents get their new IDs, in any order (%s shards)", async (shards) => {
-  const { source, target } = await servers({ "raft-shards": shards });
-  const [done, deleted] = [await source.add("done"), await source.add("deleted")];
-  const first = await source.add("first");
-  const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
-  await source.add("third", { depends_on: [second] });
-  for (const queue of ["done", "deleted"]) await complete(source, queue);
-  await source.delete(`jobs/${deleted}`);
-  const { json } = await exported(source);
-  json.jobs.reverse();
-  const answer = await target.post(`admin/restore${unfinished}`, json);
-  expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
-  const [{ id }] = await jobsIn(target, "first");
-  expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
-  for (const queue of ["first", "second", "third"]) await complete(target, queue);
-});
+it.each(scaled(["1"], ["1", "4"]))(
+  "dependencies and parents get their new IDs, in any order (%s shards)",
+  async (shards) => {
+    const { source, target } = await servers({ "raft-shards": shards });
+    const [done, deleted] = [await source.add("done"), await source.add("deleted")];
+    const first = await source.add("first");
+    const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
+    await source.add("third", { depends_on: [second] });
+    for (const queue of ["done", "deleted"]) await complete(source, queue);
+    await source.delete(`jobs/${deleted}`);
+    const { json } = await exported(source);
+    json.jobs.reverse();
+    const answer = await target.post(`admin/restore${unfinished}`, json);
+    expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
+    const [{ id }] = await jobsIn(target, "first");
+    expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
+    for (const queue of ["first", "second", "third"]) await complete(target, queue);
+  },
+);
 
 it("an early step of a finished chain that runs again adds no step after an import", async () => {
   const { source, target } = await servers();
@@ -167,13 +173,16 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
 });
 
 it("each imported job counts for the rate limit, for which the import waits", async () => {
-  const { rest, stop } = await serve({ "admin-password": "secret" });
+  const { rest, clock, stop } = await serve({ "admin-password": "secret" });
   const { spend } = CallLimits.prototype;
   const admin = { "x-api-key": "secret" };
   let spent = 0;
   let refusals = 0;
   const spy = vi.spyOn(CallLimits.prototype, "spend").mockImplementation(function (this: CallLimits, ...given) {
-    if (spent === 10 && refusals++ < 2) return rateLimited(1);
+    if (spent === 10 && refusals++ < 2) {
+      void clock.whenTimerIsSet(20).then(() => clock.advance(20));
+      return rateLimited(1);
+    }
     spent += given[2];
     return spend.apply(this, given);
   });
@@ -231,29 +240,32 @@ it("an import takes the longest and deepest documents that jobs can have", async
   expect(await payloads(to.rest)).toEqual(await payloads(from.rest));
 });
 
-it.each([1, Number.POSITIVE_INFINITY])("an export has a job that changes its shard %d times", async (moves) => {
-  const { rest, stop } = await serve({ "raft-shards": "2" });
-  const inShard: { queue: string; id: string }[] = [];
-  for (const queue of "abcdefghijklmnop") {
-    const id = await rest.add(queue);
-    inShard[parseJobId(id)!.seq40 % 2] = { queue, id };
-  }
-  const { id } = inShard[1];
-  let moved = 0;
-  const { next } = ReadTurns.prototype;
-  // After a shard is read, the job moves into it.
-  const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
-    if (moved < moves) await rest.post(`jobs/${id}/move`, { queue: inShard[moved++ % 2].queue });
-    return next.apply(this, given);
-  });
-  onTestFinished(() => turns.mockRestore());
-  const { json } = await exported(rest);
-  turns.mockRestore();
-  expect(json.jobs).toHaveLength(moves === 1 ? 16 : 15);
-  const { warnings } = (await rest.post("admin/restore?validate_only=true", json)).json;
-  expect(warnings).toEqual(moves === 1 ? undefined : [expect.stringContaining("may be missing")]);
-  await stop();
-});
+it.runIf(proving).each([1, Number.POSITIVE_INFINITY])(
+  "an export has a job that changes its shard %d times",
+  async (moves) => {
+    const { rest, stop } = await serve({ "raft-shards": "2" });
+    const inShard: { queue: string; id: string }[] = [];
+    for (const queue of "abcdefghijklmnop") {
+      const id = await rest.add(queue);
+      inShard[parseJobId(id)!.seq40 % 2] = { queue, id };
+    }
+    const { id } = inShard[1];
+    let moved = 0;
+    const { next } = ReadTurns.prototype;
+    // After a shard is read, the job moves into it.
+    const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
+      if (moved < moves) await rest.post(`jobs/${id}/move`, { queue: inShard[moved++ % 2].queue });
+      return next.apply(this, given);
+    });
+    onTestFinished(() => turns.mockRestore());
+    const { json } = await exported(rest);
+    turns.mockRestore();
+    expect(json.jobs).toHaveLength(moves === 1 ? 16 : 15);
+    const { warnings } = (await rest.post("admin/restore?validate_only=true", json)).json;
+    expect(warnings).toEqual(moves === 1 ? undefined : [expect.stringContaining("may be missing")]);
+    await stop();
+  },
+);
 
 it.each([
   ["1", 1],

@@ -34,11 +34,14 @@ export interface TestServer {
   idle(): Promise<void>;
   /**
    * Lets the server become idle, moves its clock forward in one step, and lets it become idle again. While a webhook's
-   * receiver withholds its response the server is not idle, so use `clock.jump` then.
+   * receiver withholds its response the server is not idle, so use `clock.jump` then. The server runs the timers of jobs at
+   * most every 5 ms, so a job that becomes due right after such a run needs `advance(5)`.
    */
   advance(ms: number): Promise<void>;
   /** Resolves when at least `count` fetches wait for a job, or when none waits if `count` is 0. */
   whenFetchesWait(count?: number): Promise<void>;
+  /** Resolves with the response of a fetch. If the fetch waits for a job, the clock is first moved by `ms`. */
+  timeOut<T>(fetch: Promise<T>, ms?: number): Promise<T>;
   stop(): Promise<void>;
 }
 
@@ -140,7 +143,11 @@ export async function serve(
     await idle();
   };
   const whenFetchesWait = async (count = 1): Promise<void> => (await running).whenFetchesWait(count);
-  const server = { url, port, dir, rest, rpc, lines, idle, advance, whenFetchesWait, stop };
+  const timeOut = async <T>(fetch: Promise<T>, ms = 1000): Promise<T> => {
+    if (await Promise.race([fetch.then(() => false), whenFetchesWait().then(() => true)])) await advance(ms);
+    return fetch;
+  };
+  const server = { url, port, dir, rest, rpc, lines, idle, advance, whenFetchesWait, timeOut, stop };
   // The property is not enumerable, so that a server with any clock can be copied with `...`.
   return Object.defineProperty(server, "clock", {
     get: manualClock,

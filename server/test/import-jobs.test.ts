@@ -1,6 +1,7 @@
 import { Verb } from "@corvo/protocol";
 import { Replica } from "@corvo/replica";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
@@ -46,8 +47,8 @@ it.each([
   expect(await pending("bad")).toBeUndefined();
 });
 
-it.each(["[],", "{},", '{"a":1},'])("millions of %s are passed over or refused at the first one", async (item) => {
-  const list = item.repeat(8_000_000 / item.length) + item.slice(0, -1);
+it.each(["[],", "{},", '{"a":1},'])("very many %s are passed over or refused at the first one", async (item) => {
+  const list = item.repeat(scaled(1_000_000, 8_000_000) / item.length) + item.slice(0, -1);
   expect(await restore(`{"x":[${list}],"jobs":[]}`)).toMatchObject({ restored_jobs: 0 });
   expect((await restore(`{"jobs":[${list}]}`)).error).toMatch(/must be an object|queue is required/);
 });
@@ -61,7 +62,7 @@ it("splits jobs with long chains into several commands", async () => {
 });
 
 it.each(["REST", "RPC"])("ends when its key is deleted, and is in the audit log (%s)", async (protocol) => {
-  const { rest, url, stop } = await serve({ "admin-password": "secret" });
+  const { rest, url, idle, stop } = await serve({ "admin-password": "secret" });
   const admin = { "x-api-key": "secret" };
   const { json: key } = await rest.post("auth/keys", { name: "importer", role: "admin" }, admin);
   const { call } = Replica.prototype;
@@ -77,9 +78,10 @@ it.each(["REST", "RPC"])("ends when its key is deleted, and is in the audit log 
       : ["/corvo.v1.AdminService/ImportJobs", { data: btoa(JSON.stringify({ jobs })) }];
   const headers = { "x-api-key": key.api_key, "content-type": "application/json" };
   expect((await fetch(url + path, { method: "POST", headers, body: JSON.stringify(body) })).status).toBe(401);
-  await expect
-    .poll(async () => (await rest.call("GET", "audit-logs?principal=importer", undefined, admin)).json.audit_logs)
-    .toMatchObject([{ path, status_code: 401 }]);
+  await idle();
+  expect((await rest.call("GET", "audit-logs?principal=importer", undefined, admin)).json.audit_logs).toMatchObject([
+    { path, status_code: 401 },
+  ]);
   expect((await rest.call("GET", "queues", undefined, admin)).json).toMatchObject([{ name: "q", pending: 500 }]);
   await stop();
 });

@@ -2,6 +2,7 @@ import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
 import { Replica } from "@corvo/replica";
 import { afterEach, expect, test, vi } from "vitest";
+import { proving, scaled } from "../../tools/scale.js";
 import { admin, password } from "./auth-server.js";
 import { type Clients, serve } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
@@ -47,11 +48,16 @@ async function counts({ queue }: Clients) {
   );
 }
 
-test.each([
-  [1, 2],
-  [4, 3],
-])("with %i shards, a batch and a frame with large acks take %i commands and count once", async (shards, commands) => {
-  const flags = { "raft-shards": String(shards) };
+test.each(
+  scaled(
+    [[1, 2]],
+    [
+      [1, 2],
+      [4, 3],
+    ],
+  ),
+)("with %i shards, a batch and a frame with large acks take %i commands and count once", async (shards, commands) => {
+  const flags = { "raft-shards": String(shards), "read-view": "false" };
   const first = await serve(flags);
   const added = vi.spyOn(EntryWriter.prototype, "add");
   const logged = (verb: Verb): number => added.mock.calls.filter(([command]) => command.verb === verb).length;
@@ -86,28 +92,35 @@ test.each([
   await second.stop();
 });
 
-test("a frame that is repeated after one shard has lost its rest leases no more jobs than it asks for", async () => {
-  const { rpc, stop } = await serve({ "raft-shards": "4" });
-  const acks = (await active(rpc, big, largeJobs, large)).map((jobId) => ({ jobId }));
-  await rpc.worker.enqueueBatch({ jobs: [small, big, big, big].map((queue) => ({ queue })) });
-  const frame = { retryId: "frame", acks, queues: [small, big], fetchCount: 2 };
-  const { submit } = Replica.prototype;
-  const spy = vi.spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, command, reply) {
-    submit.call(this, { ...command, mayGoOn: () => false }, reply);
-  });
-  await expect(new Stream(rpc.worker).ask(frame)).rejects.toThrow("only a part");
-  spy.mockRestore();
-  const stream = new Stream(rpc.worker);
-  const { acked, jobs } = await stream.ask(frame);
-  stream.end();
-  await stream.next();
-  expect(acked).toBe(largeJobs);
-  expect(jobs.map(({ queue }) => queue)).toEqual([small]);
-  await stop();
-});
+test.runIf(proving)(
+  "a frame that is repeated after one shard has lost its rest leases no more jobs than it asks for",
+  async () => {
+    const { rpc, stop } = await serve({ "raft-shards": "4" });
+    const acks = (await active(rpc, big, largeJobs, large)).map((jobId) => ({ jobId }));
+    await rpc.worker.enqueueBatch({ jobs: [small, big, big, big].map((queue) => ({ queue })) });
+    const frame = { retryId: "frame", acks, queues: [small, big], fetchCount: 2 };
+    const { submit } = Replica.prototype;
+    const spy = vi.spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, command, reply) {
+      submit.call(this, { ...command, mayGoOn: () => false }, reply);
+    });
+    await expect(new Stream(rpc.worker).ask(frame)).rejects.toThrow("only a part");
+    spy.mockRestore();
+    const stream = new Stream(rpc.worker);
+    const { acked, jobs } = await stream.ask(frame);
+    stream.end();
+    await stream.next();
+    expect(acked).toBe(largeJobs);
+    expect(jobs.map(({ queue }) => queue)).toEqual([small]);
+    await stop();
+  },
+);
 
 test("a batch of large acks stops before its next command when its key is revoked", async () => {
-  const { rpc, url, stop } = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
+  const { rpc, url, stop } = await serve({
+    "admin-password": password,
+    "rate-limit-enabled": "false",
+    "read-view": "false",
+  });
   const keys = (method: string, body: object) =>
     fetch(`${url}/api/v1/auth/keys`, {
       method,

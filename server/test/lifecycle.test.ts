@@ -1,3 +1,4 @@
+import { EventEmitter, once } from "node:events";
 import { connect } from "node:http2";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -6,12 +7,12 @@ import { FrameCheck } from "@corvo/protocol";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { Slots } from "../src/native/slots.js";
 import { type Clients, clients, serve, type TestServer } from "./harness.js";
-import { Stream } from "./lifecycle-stream.js";
+import { type Frame, Stream } from "./lifecycle-stream.js";
 
 let server: TestServer;
 let rpc: Clients;
 beforeAll(async () => {
-  server = await serve({ "stream-max-fps": "0", "idle-fetch-sleep": "20ms" });
+  server = await serve({ "idle-fetch-sleep": "20ms" });
   ({ rpc } = server);
 });
 
@@ -20,9 +21,11 @@ const state = async (jobId: string): Promise<JobState | undefined> => (await rpc
 
 describe.each(["connect", "grpc"] as const)("StreamLifecycle over %s", (protocol) => {
   const q = `life-${protocol}`;
+  let client: Clients["worker"];
   let stream: Stream;
   beforeAll(() => {
-    stream = new Stream(clients(server.url, protocol).worker);
+    client = clients(server.url, protocol).worker;
+    stream = new Stream(client);
   });
 
   it("adds, then fetches, then completes: one answer per frame, same request id", async () => {
@@ -118,7 +121,15 @@ describe.each(["connect", "grpc"] as const)("StreamLifecycle over %s", (protocol
     const queue = `${q}-errors`;
     await rpc.worker.enqueue({ queue });
     const { jobs } = await stream.ask({ queues: [queue], fetchCount: 1 });
-    const answer = await stream.ask({
+    // A stream is slowed down after an invalid frame, so each of these frames has a stream of its own.
+    const ask = async (frame: Frame) => {
+      const own = new Stream(client);
+      const response = await own.ask(frame);
+      own.end();
+      await own.next();
+      return response;
+    };
+    const answer = await ask({
       requestId: 9n,
       acks: [{ jobId: "" }, { jobId: jobs[0].jobId }],
       fetchCount: 1,
@@ -132,12 +143,10 @@ describe.each(["connect", "grpc"] as const)("StreamLifecycle over %s", (protocol
       enqueueOutcomes: [EnqueueOutcome.REFUSED, EnqueueOutcome.PENDING, EnqueueOutcome.REFUSED],
     });
     expect(answer.enqueuedJobIds).toHaveLength(1);
-    expect((await stream.ask({ fetchCount: 1 })).error).toBe("fetch: at least one queue is required");
-    expect((await stream.ask({ enqueues: [{ queue: "" }] })).error).toBe("enqueue: queue is required");
-    expect((await stream.ask({ enqueues: [{ queue, payloadJson: "nope" }] })).error).toMatch(
-      /^enqueue: invalid payload_json/,
-    );
-    expect((await stream.ask({ enqueues: [{ queue, payloadJson: JSON.stringify("x".repeat(262_143)) }] })).error).toBe(
+    expect((await ask({ fetchCount: 1 })).error).toBe("fetch: at least one queue is required");
+    expect((await ask({ enqueues: [{ queue: "" }] })).error).toBe("enqueue: queue is required");
+    expect((await ask({ enqueues: [{ queue, payloadJson: "nope" }] })).error).toMatch(/^enqueue: invalid payload_json/);
+    expect((await ask({ enqueues: [{ queue, payloadJson: JSON.stringify("x".repeat(262_143)) }] })).error).toBe(
       "enqueue: payload too large: 262145 bytes (max 262144)",
     );
   });
@@ -180,6 +189,7 @@ describe.each(["connect", "grpc"] as const)("StreamLifecycle over %s", (protocol
 async function metric(name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\S+)$`, "m").exec((await server.rest.get("metrics")).text)?.[1]);
 }
+/** Asks again and again. The server has no signal for what happens on a connection. */
 async function until(done: () => Promise<boolean>): Promise<void> {
   while (!(await done()));
 }
@@ -187,18 +197,19 @@ async function until(done: () => Promise<boolean>): Promise<void> {
 describe("pacing and waiting", () => {
   it("an idle fetch is answered after the idle sleep, one with wait_ms when a job comes or its time is over", async () => {
     const stream = new Stream(rpc.worker);
-    let from = performance.now();
-    expect((await stream.ask({ queues: ["idle"], fetchCount: 1 })).jobs).toEqual([]);
-    expect(performance.now() - from).toBeGreaterThanOrEqual(18);
-    from = performance.now();
-    expect((await stream.ask({ queues: ["idle"], fetchCount: 1, waitMs: 150 })).jobs).toEqual([]);
-    expect(performance.now() - from).toBeGreaterThanOrEqual(148);
+    for (const [waitMs, sleepsMs] of [
+      [0, 20],
+      [150, 150],
+    ]) {
+      const response = stream.ask({ queues: ["idle"], fetchCount: 1, waitMs });
+      await server.clock.whenTimerIsSet(sleepsMs);
+      await server.advance(sleepsMs);
+      expect((await response).jobs).toEqual([]);
+    }
     const waiting = stream.ask({ queues: ["idle"], fetchCount: 1, waitMs: 60_000 });
-    await until(async () => (await metric("corvo_fetch_waiters")) === 1);
-    from = performance.now();
+    await server.whenFetchesWait();
     const { jobId } = await rpc.worker.enqueue({ queue: "idle" });
     expect((await waiting).jobs[0].jobId).toBe(jobId);
-    console.log(`  from an enqueue to the frame's answer: ${(performance.now() - from).toFixed(1)} ms`);
     expect(await metric("corvo_lifecycle_idle_fetch_total")).toBeGreaterThanOrEqual(2);
     stream.end();
     expect(await stream.next()).toBeUndefined();
@@ -207,10 +218,10 @@ describe("pacing and waiting", () => {
   it("a caller that leaves while its frame waits fetches nothing", async () => {
     const stream = new Stream(rpc.worker);
     const waiting = stream.ask({ queues: ["leave"], fetchCount: 1, waitMs: 60_000 }).catch(() => "gone");
-    await until(async () => (await metric("corvo_fetch_waiters")) === 1);
+    await server.whenFetchesWait();
     stream.cancel();
     expect(await waiting).toBe("gone");
-    await until(async () => (await metric("corvo_fetch_waiters")) === 0);
+    await server.whenFetchesWait(0);
     const { jobId } = await rpc.worker.enqueue({ queue: "leave" });
     expect(await state(jobId)).toBe(JobState.PENDING);
     await until(async () => (await metric("corvo_lifecycle_streams_open")) === 0);
@@ -218,18 +229,20 @@ describe("pacing and waiting", () => {
 
   it("a frame whose stream ends while it waits for its turn is not executed", async () => {
     const { take } = Slots.prototype;
-    let go: (() => void) | undefined;
+    const steps = new EventEmitter();
+    const waiting = once(steps, "waiting");
     const held = vi.spyOn(Slots.prototype, "take").mockImplementationOnce(async function (this: Slots, namespace) {
-      await new Promise<void>((resolve) => (go = resolve));
+      steps.emit("waiting");
+      await once(steps, "go");
       await take.call(this, namespace);
     });
     const stream = new Stream(rpc.worker);
     const answer = stream.ask({ enqueues: [{ queue: "too-late" }] }).catch(() => "gone");
-    await expect.poll(() => go).toBeDefined();
+    await waiting;
     stream.cancel();
     expect(await answer).toBe("gone");
     await until(async () => (await metric("corvo_lifecycle_streams_open")) === 0);
-    go!();
+    steps.emit("go");
     held.mockRestore();
     const { jobId } = await rpc.worker.enqueue({ queue: "too-late" });
     const { jobs } = await rpc.worker.fetchBatch({ queues: ["too-late"], count: 2 });
@@ -237,31 +250,27 @@ describe("pacing and waiting", () => {
   });
 
   it("frames are spaced by --stream-max-fps, and a stream that sends bad frames is slowed down, never closed", async () => {
-    const slow = await serve({ "stream-max-fps": "100", "idle-fetch-sleep": "0s" });
+    const slow = await serve({ "read-view": "false", "stream-max-fps": "100", "idle-fetch-sleep": "0s" });
     const stream = new Stream(slow.rpc.worker);
-    const time = async (frames: Parameters<Stream["ask"]>[0][]): Promise<number> => {
-      const from = performance.now();
-      for (const frame of frames) await stream.ask(frame);
-      return performance.now() - from;
+    const askAfter = async (delayMs: number, frame: Frame) => {
+      const response = stream.ask(frame);
+      await slow.clock.whenTimerIsSet(delayMs);
+      slow.clock.advance(delayMs);
+      return response;
     };
-    // The first frame does not wait. It reaches the server after the clock was read, and a timer may be up to 1 ms
-    // early.
-    expect(await time(Array.from({ length: 11 }, () => ({})))).toBeGreaterThanOrEqual(99);
-    // Each invalid frame adds 5 ms to the next delay: 5 + 10 + … + 45. The first may arrive after its 10 ms are already
-    // over.
-    const bad = await time(Array.from({ length: 10 }, () => ({ enqueues: [{}] })));
-    expect(bad).toBeGreaterThanOrEqual(90 + 225 - 1);
-    expect((await stream.ask({ requestId: 1n })).requestId).toBe(1n);
-    // Valid frames are not delayed any more: with the previous delay, eight of them would take at least eight times 50
-    // ms.
-    while ((await time(Array.from({ length: 8 }, () => ({})))) >= 8 * 50);
+    await stream.ask({});
+    for (let i = 0; i < 3; i++) await askAfter(10, {});
+    // Each invalid frame adds 5 ms to the delay of the next frame, and a valid one ends that.
+    for (let invalid = 0; invalid < 10; invalid++) await askAfter(10 + 5 * invalid, { enqueues: [{}] });
+    expect((await askAfter(60, { requestId: 1n })).requestId).toBe(1n);
+    await askAfter(10, {});
     stream.end();
     await stream.next();
     await slow.stop();
   });
 
   it("more streams than --stream-max-open are refused with a hint, until one ends", async () => {
-    const small = await serve({ "stream-max-open": "2" });
+    const small = await serve({ "read-view": "false", "stream-max-open": "2" });
     const open = [new Stream(small.rpc.worker), new Stream(small.rpc.worker)];
     for (const stream of open) await stream.ask({});
     const third = new Stream(small.rpc.worker);
@@ -274,7 +283,7 @@ describe("pacing and waiting", () => {
   });
 
   it("a worker that does not read its responses holds no slot", async () => {
-    const small = await serve({ "stream-max-inflight": "1" });
+    const small = await serve({ "read-view": "false", "stream-max-inflight": "1" });
     const payload = { x: "a".repeat(250_000) };
     await small.rest.post("enqueue/batch", { jobs: [1, 2, 3].map(() => ({ queue: "large", payload })) });
     const session = connect(small.url, { settings: { initialWindowSize: 0 } });
@@ -297,9 +306,10 @@ describe("pacing and waiting", () => {
   });
 
   it("sleeping frames hold no slot: others work although as many sleep as --stream-max-inflight allows", async () => {
-    const small = await serve({ "stream-max-inflight": "1" });
+    const small = await serve({ "read-view": "false", "stream-max-inflight": "1" });
     const sleeper = new Stream(small.rpc.worker);
     const asleep = sleeper.ask({ queues: ["slot"], fetchCount: 1, waitMs: 60_000 });
+    await small.whenFetchesWait();
     const worker = new Stream(small.rpc.worker);
     const { enqueuedJobIds } = await worker.ask({ enqueues: [{ queue: "slot" }] });
     expect((await asleep).jobs[0].jobId).toBe(enqueuedJobIds[0]);

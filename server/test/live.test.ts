@@ -2,8 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { LiveService, LiveTopic, type WatchResponse } from "@corvo/gen/corvo/v1/live_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
-import { serve, type TestServer } from "./harness.js";
-import { searchable } from "./shard-rows.js";
+import { serve, serveInRealTime, type TestServer } from "./harness.js";
 
 type Request = Parameters<ReturnType<typeof clientOf>["watch"]>[0];
 
@@ -57,6 +56,9 @@ class Page {
   }
 }
 
+/** The server sends changes in rounds, which are this far apart. */
+const roundMs = 250;
+
 let server: TestServer;
 beforeAll(async () => {
   server = await serve();
@@ -72,10 +74,12 @@ describe("Watch", () => {
     expect(first.leaderId).not.toBe("");
     expect(first.queues.find(({ name }) => name === queue)?.pending).toBe(1n);
     await server.rpc.worker.enqueue({ queue });
+    await server.advance(roundMs);
     const next = await page.until((one) => one.queues.find(({ pending }) => pending === 2n) && one, 1);
     expect([next.whole, next.queues.map(({ name }) => name)]).toEqual([false, [queue]]);
     expect(next.logIndex).toBeGreaterThan(first.logIndex);
     await server.rpc.queue.destroyQueue({ name: queue });
+    await server.advance(roundMs);
     expect(await page.until(({ goneQueues }) => goneQueues[0], 1)).toBe(queue);
     page.close();
   });
@@ -83,11 +87,15 @@ describe("Watch", () => {
   it("sends at most four responses per second, with the latest state", async () => {
     const page = new Page(server.url, { topics: [LiveTopic.QUEUES] });
     await page.until((one) => one);
-    const startMs = performance.now();
-    for (let i = 0; i < 300; i++) await server.rpc.worker.enqueue({ queue: "busy" });
-    await page.until((one) => one.queues.find(({ name, pending }) => name === "busy" && pending === 300n));
-    const seconds = (performance.now() - startMs) / 1000;
-    expect(page.responses.length).toBeLessThanOrEqual(2 + 4 * seconds);
+    for (const pending of [20n, 40n]) {
+      for (let i = 0; i < 20; i++) {
+        await server.rpc.worker.enqueue({ queue: "busy" });
+        server.clock.advance(10);
+      }
+      await server.advance(roundMs - 200);
+      await page.until((one) => one.queues.find((queue) => queue.name === "busy" && queue.pending === pending));
+    }
+    expect(page.responses).toHaveLength(3);
     page.close();
   });
 
@@ -98,9 +106,11 @@ describe("Watch", () => {
     expect([first.jobs.map(({ id }) => id), first.goneJobIds]).toEqual([[jobId], ["job_unknown"]]);
     await server.rpc.worker.fetch({ queues: ["life"], workerId: "w" });
     await server.rpc.worker.fail({ jobId, error: "no route\nto host" });
+    await server.advance(roundMs);
     const dead = await page.until(({ jobs }) => jobs.find(({ failedAt }) => failedAt !== undefined));
     expect([dead.lastError, dead.attempt]).toEqual(["no route", 1]);
     await server.rpc.job.deleteJob({ jobId });
+    await server.advance(roundMs);
     expect(await page.until(({ goneJobIds }) => goneJobIds[0], 1)).toBe(jobId);
     page.close();
   });
@@ -109,9 +119,12 @@ describe("Watch", () => {
     const { jobId } = await server.rpc.worker.enqueue({ queue: "held", agent: { maxIterations: 3 } });
     await server.rpc.worker.fetch({ queues: ["held"], workerId: "w" });
     const page = new Page(server.url, { topics: [LiveTopic.INBOX] });
+    await page.until((one) => one);
     await server.rpc.worker.ack({ jobId, agentStatus: "hold", holdReason: "may I?" });
+    await server.advance(roundMs);
     expect((await page.until(({ heldJobs }) => heldJobs[0])).holdReason).toBe("may I?");
     await server.rpc.job.approveJob({ jobId });
+    await server.advance(roundMs);
     expect(await page.until(({ goneHeldJobIds }) => goneHeldJobIds[0])).toBe(jobId);
     page.close();
   });
@@ -120,7 +133,7 @@ describe("Watch", () => {
     const seen: bigint[] = [];
     let after = 0n;
     for (let i = 0; i < 3; i++) {
-      for (let j = 0; j < 150; j++) await server.rpc.worker.enqueue({ queue: "tail" });
+      await server.rpc.worker.enqueueBatch({ jobs: Array(150).fill({ queue: "tail" }) });
       const page = new Page(server.url, { events: { queues: ["tail"], lastEventId: after } });
       const events = await page.until(() => {
         const all = page.responses.flatMap((one) => one.events).filter(({ type }) => type === "enqueued");
@@ -139,6 +152,8 @@ describe("Watch", () => {
     const { events } = (await server.rest.get("cluster/events?queues=rapid&types=enqueued&limit=1000")).json;
     const page = new Page(server.url, { events: { queues: ["rapid"], lastEventId: BigInt(events[0].seq) } });
     const sizes = () => page.responses.map((one) => one.events.length).filter((size) => size > 0);
+    await page.until((one) => one);
+    for (let round = 1; round < 3; round++) await server.advance(roundMs);
     await page.until(() => (sizes().reduce((sum, size) => sum + size, 0) >= events.length - 1 ? true : undefined));
     expect(sizes().length).toBeLessThan(4);
     page.close();
@@ -179,15 +194,16 @@ describe("Watch", () => {
     const ids: string[] = [];
     for (const queue of [...queues, "half"]) ids.push(await kill(queue));
     const dying = async () => {
+      await server.advance(1000); // The overview is read once per second.
       const { state } = await clientOf(server.url).poll({ watch: { topics: [LiveTopic.OVERVIEW] } });
       return state?.attention?.items.filter(({ kind, name }) => kind === "dying" && queues.includes(name)) ?? [];
     };
-    await expect.poll(dying).toHaveLength(queues.length);
+    expect(await dying()).toHaveLength(queues.length);
     for (const { name, errorGroup } of await dying())
       if (name === "muted" || name === "resolved") await server.rest.post(`errors/${errorGroup}`, { state: name });
     for (const id of ids.slice(0, 2)) await server.rest.post(`jobs/${id}/retry`);
     const message = "2 jobs died in queue half within the last hour, 1 is dead now; latest cause: no route";
-    await expect.poll(dying).toMatchObject([{ message, jobs: 1n }]);
+    expect(await dying()).toMatchObject([{ message, jobs: 1n }]);
   });
 
   it.each([
@@ -202,11 +218,22 @@ describe("Watch", () => {
   it("counts new jobs that match a filter", async () => {
     const filter = { newJobs: { queue: "counted" } };
     await server.rpc.worker.enqueue({ queue: "counted" });
-    await searchable(server.rest); // the count does not wait for the read view
+    await server.idle(); // the count does not wait for the read view
     const page = new Page(server.url, filter);
-    expect(await page.until(({ newJobs }) => newJobs)).toBe(1n);
+    // The count runs in another thread, and the first round after its end sends it.
+    const counted = async (nth: number): Promise<bigint> => {
+      const counts = () => page.responses.flatMap(({ newJobs }) => newJobs ?? []);
+      await page.until((one) => one);
+      while (counts().length <= nth) {
+        await server.rest.post("jobs/search", { limit: 1 });
+        await server.advance(roundMs);
+      }
+      return counts()[nth];
+    };
+    expect(await counted(0)).toBe(1n);
     await server.rpc.worker.enqueue({ queue: "counted" });
-    await page.until(({ newJobs }) => (newJobs === 2n ? true : undefined));
+    await server.advance(2000);
+    expect(await counted(1)).toBe(2n);
     page.close();
   });
 
@@ -264,6 +291,7 @@ describe("access", () => {
     expect(first.goneJobIds).toEqual([jobId]);
     const { status } = await inAcme("fetch", { queues: ["secret"], worker_id: "w", hostname: "h" });
     expect(status).toBe(200);
+    await closed.advance(roundMs);
     const next = await page.until((one) => (one.logIndex > first.logIndex ? one : undefined), 1);
     expect([next.jobs, next.goneJobIds]).toEqual([[], []]);
     page.close();
@@ -299,7 +327,10 @@ describe("access", () => {
 
 describe("many queues", () => {
   const queues = 4000;
+  let server: TestServer;
   beforeAll(async () => {
+    // Reads yield after some real time. Without the search index, no other thread uses processor time.
+    server = await serveInRealTime({ "read-view": "false" });
     for (let at = 0; at < queues; at += 1000) {
       const jobs = Array.from({ length: 1000 }, (_, i) => ({ queue: `many-${at + i}` }));
       await server.rpc.worker.enqueueBatch({ jobs });
@@ -310,7 +341,6 @@ describe("many queues", () => {
     ["queues", undefined],
     ["live", JSON.stringify({ watch: { topics: ["LIVE_TOPIC_QUEUES"] } })],
   ])("do not hold the event loop while %s lists them", async (path, body) => {
-    await searchable(server.rest); // the thread of the read view is idle then
     const turnsMs: number[] = [];
     let last = { ms: performance.now(), cpu: process.cpuUsage() };
     let timer: NodeJS.Immediate;

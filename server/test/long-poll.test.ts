@@ -14,36 +14,13 @@ async function asleep(): Promise<number> {
   const { text } = await rest.get("metrics");
   return Number(/^corvo_fetch_waiters (\d+)$/m.exec(text)?.[1]);
 }
-async function untilAsleep(count: number): Promise<void> {
-  while ((await asleep()) !== count);
-}
 
 describe("a fetch that waits", () => {
-  it("is woken by the enqueue, and looks no more by itself", async () => {
-    const gaps: number[] = [];
-    const others: number[] = [];
-    for (let i = 0; i < 15; i++) {
-      let woken: number | undefined;
-      const waiting = rest.post("fetch", { queues: [`wake-${i}`], timeout: 30 }).then((answer) => {
-        woken = performance.now();
-        return answer;
-      });
-      await untilAsleep(1);
-      const enqueued = await rest.post("enqueue", { queue: `wake-${i}` });
-      const from = performance.now();
-      let other = 0;
-      for (; woken === undefined; other++) await rest.add("others");
-      others.push(other);
-      expect((await waiting).json.job_id).toBe(enqueued.json.job_id);
-      gaps.push(Math.max(0, woken - from));
-    }
-    others.sort((a, b) => a - b);
-    gaps.sort((a, b) => a - b);
-    console.log(
-      `  from an enqueue's answer to the fetch's: median ${gaps[7].toFixed(1)} ms, slowest ${gaps[14].toFixed(1)} ms; others beside it: ${others}`,
-    );
-    // v0.3 polled every 500 ms, while hundreds of jobs are added: slow responses here are slow there, too.
-    expect(others[7]).toBeLessThan(10);
+  it("is woken by the enqueue, without any time passing", async () => {
+    const waiting = rest.post("fetch", { queues: ["wake"], timeout: 30 });
+    await server.whenFetchesWait();
+    const id = await rest.add("wake");
+    expect((await waiting).json.job_id).toBe(id);
   });
 
   it("is woken in every protocol and form", async () => {
@@ -56,7 +33,7 @@ describe("a fetch that waits", () => {
     ];
     for (const fetch of fetches) {
       const waiting = fetch();
-      await untilAsleep(1);
+      await server.whenFetchesWait();
       const id = await rest.add("forms");
       expect(await waiting).toBe(id);
     }
@@ -67,7 +44,7 @@ describe("a fetch that waits", () => {
     const waiting = [];
     for (let i = 0; i < 4; i++) {
       waiting.push(rest.post("fetch", { queues: ["line"], timeout: 30 }).then(() => order.push(i)));
-      await untilAsleep(i + 1);
+      await server.whenFetchesWait(i + 1);
     }
     for (let i = 0; i < 4; i++) {
       await rest.add("line");
@@ -78,10 +55,10 @@ describe("a fetch that waits", () => {
   });
 
   it("costs no log entry while it sleeps", async () => {
-    const idle = await serve(); // leases, which the server of this file may have, cause one entry per second
+    const idle = await serve({ "read-view": "false" }); // leases, which the server of this file may have, cause one entry per second
     const index = async (): Promise<string> => (await idle.rest.get("cluster/status")).json.applied_index;
     const before = await index();
-    expect((await idle.rest.post("fetch", { queues: ["quiet"], timeout: 1 })).status).toBe(204);
+    expect((await idle.timeOut(idle.rest.post("fetch", { queues: ["quiet"], timeout: 1 }))).status).toBe(204);
     expect(await index()).toBe(before);
     await idle.stop();
   });
@@ -98,7 +75,7 @@ describe("a fetch that waits", () => {
       if (what === "retry") await rest.post(`jobs/${id}/hold`).then(() => rest.post(`jobs/${id}/reject`));
       else await rest.post(`jobs/${id}/hold`);
       const waiting = rest.post("fetch", { queues: ["events"], timeout: 30 });
-      await untilAsleep(1);
+      await server.whenFetchesWait();
       await (what === "retry" ? rest.post(`jobs/${id}/retry`) : happens(id));
       expect([what, (await waiting).json.job_id]).toEqual([what, id]);
     }
@@ -114,24 +91,21 @@ describe("a caller that leaves", () => {
     ];
     const calls = [server.rpc.worker.fetch({ queues: ["left"], leaseDuration: 30 }, { signal: abort.signal })];
     const settled = Promise.allSettled([...gone, ...calls]);
-    await untilAsleep(3);
+    await server.whenFetchesWait(3);
     for (const one of gone) one.abort();
     abort.abort();
     await settled;
-    await untilAsleep(0);
+    await server.whenFetchesWait(0);
     const id = await rest.add("left");
     expect((await rest.job(id)).state).toBe("pending");
     expect(await rest.take("left")).toMatchObject({ job_id: id, attempt: 1 });
   });
 
   it("a Connect deadline ends the wait in time with an empty answer", async () => {
-    const from = performance.now();
-    // Only the header: a client's own timer would win whenever this process is 50 ms late.
     const headers = { "content-type": "application/json", "connect-timeout-ms": "400" };
     const wish = { queues: ["deadline"], leaseDuration: 30 };
-    const { status, json } = await rest.post("/corvo.v1.WorkerService/Fetch", wish, headers);
+    const { status, json } = await server.timeOut(rest.post("/corvo.v1.WorkerService/Fetch", wish, headers), 399);
     expect([status, json]).toEqual([200, {}]);
-    expect(performance.now() - from).toBeLessThan(20_000);
     expect(await asleep()).toBe(0);
   });
 });

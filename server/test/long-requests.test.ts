@@ -4,7 +4,7 @@ import { Stream } from "./lifecycle-stream.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve({ "log-segment-size": "64MiB" });
+  server = await serve({ "log-segment-size": "8MiB", "read-view": "false" });
 });
 
 const rows = (i: number): unknown => ({ i, rows: Array.from({ length: 50 }, (_, no) => ({ no, text: 'é \\ "' })) });

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 
-const { call, newKey } = new AuthServer({ "max-memory": "48MiB" });
+const { call, newKey } = new AuthServer({ "max-memory": "48MiB", "read-view": "false" });
 const job = { queue: "work", payload: "x".repeat(200_000) };
 let acme: string;
 let beta: string;

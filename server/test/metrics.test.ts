@@ -1,6 +1,8 @@
 import { expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 
+const server = await serve();
+
 /** All names of spec/metrics.md, and new ones. */
 const names =
   `corvo_throughput_enqueued_total corvo_throughput_completed_total corvo_throughput_failed_total corvo_lifecycle_streams_open
@@ -30,7 +32,6 @@ async function scrape(server: TestServer): Promise<{ text: string; value: (serie
 }
 
 it("every name is there, with help and type, and lines are well formed", async () => {
-  const server = await serve();
   const { text } = await scrape(server);
   for (const name of names) {
     expect(text).toContain(`# HELP ${name} `);
@@ -38,7 +39,6 @@ it("every name is there, with help and type, and lines are well formed", async (
   }
   for (const line of text.split("\n").filter((each) => each !== ""))
     expect(line).toMatch(/^(# (HELP|TYPE) |[a-z_]+(\{([a-z]+="([^"\\\n]|\\.)*",?)+\})? (NaN|[+-]?(Inf|[\d.e+-]+))$)/);
-  await server.stop();
 });
 
 const abbreviations = "s|ms|us|ns|sec|b|kb|mb|gb|tb|pb|m|h|d";
@@ -64,27 +64,23 @@ function* lint(text: string): Generator<string> {
 }
 
 it("promlint finds nothing", async () => {
-  const server = await serve();
   await server.rest.add("mail");
   expect([...lint((await scrape(server)).text)]).toEqual([]);
   const wrong = '# TYPE a_ns gauge\n# HELP a_total x\n# TYPE a_total gauge\na_total{quantile="1"} 1\n';
   expect([...lint(wrong)]).toHaveLength(4);
-  await server.stop();
 });
 
 it("an idle server's scheduler is not late, and disk and processor are measured", async () => {
-  const server = await serve();
   const { value } = await scrape(server);
   for (const task of ["promote", "reclaim", "expire"])
-    expect(Date.now() / 1000 - value(`corvo_scheduler_last_${task}_seconds`)).toBeLessThan(10);
+    expect(server.clock.nowMs() / 1000 - value(`corvo_scheduler_last_${task}_seconds`)).toBeLessThan(1);
   expect(value("corvo_disk_free_bytes")).toBeGreaterThan(0);
   expect(value("corvo_disk_size_bytes")).toBeGreaterThan(value("corvo_disk_free_bytes"));
   expect(value("process_cpu_seconds_total")).toBeGreaterThan(0);
   expect(value("corvo_accepting_jobs")).toBe(1);
   const mirror = async () => (await server.rest.get("cluster/status")).json.sqlite_mirror;
-  while ((await mirror()).state === "rebuilding"); // it is created at the first start
+  await server.idle();
   expect(await mirror()).toMatchObject({ state: "ready", async: true, dropped: 0 });
-  await server.stop();
 });
 
 it("what jobs did is counted over every path", async () => {

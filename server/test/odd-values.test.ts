@@ -18,7 +18,7 @@ test.each(["constructor", "__proto__"])("%s is an unknown state and an unknown o
     expect(answer.status, answer.text).toBe(200);
     return answer.json.jobs.map((job: { id: string }) => job.id);
   };
-  await expect.poll(() => found({})).toEqual(ids);
+  expect(await found({})).toEqual(ids);
   expect(await found({ sort: word })).toEqual(ids);
   expect(await found({ state: [word] })).toEqual([]);
   expect(await found({ state: [word, "pending"] })).toEqual(ids);

@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { join } from "node:path";
+import { systemClock } from "@corvo/protocol";
 import { beforeAll, describe, expect, it } from "vitest";
 import { codeqDefaults } from "../src/codeq/settings.js";
 import { type GivenFlags, OptionError, resolveServerOptions, serverFlags } from "../src/index.js";
@@ -32,6 +33,7 @@ function file(name: string, text: string): string {
 describe("settings", () => {
   it("have defaults", () => {
     expect(resolve()).toEqual({
+      clock: systemClock,
       host: "",
       port: 8080,
       dataDir: "data",

@@ -11,6 +11,7 @@ import {
 } from "@connectrpc/connect-node";
 import { restBindings, restExtensions } from "@corvo/transport";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { serve, type TestServer } from "./harness.js";
 
 /**
@@ -48,7 +49,7 @@ const needed: Record<string, object> = {
 let server: TestServer;
 let sessions: Http2SessionManager;
 const transports: Record<string, Transport> = {};
-const names = ["connect", "connect json", "grpc", "grpc-web", "rest"];
+const names = scaled(["grpc", "rest"], ["connect", "connect json", "grpc", "grpc-web", "rest"]);
 beforeAll(async () => {
   server = await serve();
   await server.rest.add("seen");

@@ -1,5 +1,6 @@
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { describe, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { serve, type TestServer } from "./harness.js";
 
 const payload = "x".repeat(200_000);
@@ -21,8 +22,8 @@ async function send({ rpc }: TestServer, frame: object) {
   throw new Error("the stream ended without a response");
 }
 
-describe.each(["1", "2"])("with %s shards", (shards) => {
-  const start = () => serve({ "max-memory": "48MiB", "raft-shards": shards });
+describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
+  const start = () => serve({ "max-memory": "48MiB", "raft-shards": shards, "read-view": "false" });
 
   it("a request that is repeated while the memory is full gets its first response", async () => {
     const server = await start();

@@ -12,7 +12,7 @@ beforeAll(async () => {
 const jobId = /^job_[0-9a-f]{26}$/;
 /** As the server writes times: without trailing zeros. */
 const shown = (at: string): string => at.replace(/\.?0+Z$/, "Z");
-const inMs = (ms: number): string => new Date(Date.now() + ms).toISOString();
+const inMs = (ms: number): string => new Date(server.clock.nowMs() + ms).toISOString();
 
 describe("POST /enqueue", () => {
   it("answers 201 with the job's id and state, and the job is as it was sent", async () => {
@@ -170,8 +170,12 @@ describe("POST /enqueue", () => {
     const answer = await rest.post("enqueue", { queue: "later", scheduled_at: at });
     expect([answer.status, answer.json.status]).toEqual([201, "scheduled"]);
     expect(await rest.job(answer.json.job_id)).toMatchObject({ state: "scheduled", scheduled_at: shown(at) });
-    await rest.take("later", 5);
-    expect(Date.now()).toBeGreaterThanOrEqual(Date.parse(at));
+    const taken = rest.take("later", 5);
+    await server.whenFetchesWait();
+    await server.advance(299);
+    expect((await rest.job(answer.json.job_id)).state).toBe("scheduled");
+    await server.advance(1);
+    await taken;
     expect((await rest.job(answer.json.job_id)).scheduled_at).toBeUndefined();
   });
 });

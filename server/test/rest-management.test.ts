@@ -15,7 +15,7 @@ const absent = "job_18ea0fd52f904a40ffffffffff";
 /** Creates a job in a queue and brings it into a state. */
 const into: Record<string, (queue: string) => Promise<string>> = {
   pending: (queue) => rest.add(queue),
-  scheduled: (queue) => rest.add(queue, { scheduled_at: new Date(Date.now() + 3_600_000).toISOString() }),
+  scheduled: (queue) => rest.add(queue, { scheduled_at: new Date(server.clock.nowMs() + 3_600_000).toISOString() }),
   async active(queue) {
     const id = await rest.add(queue, { max_retries: 1 });
     await rest.take(queue, 3600);
@@ -248,8 +248,9 @@ describe("queues", () => {
     await rest.add("p1");
     expect((await rest.post("queues/p1/pause")).json).toEqual({ status: "paused" });
     expect((await queue("p1")).paused).toBe(true);
-    expect((await rest.post("fetch", { queues: ["p1"], timeout: 1 })).status).toBe(204);
+    expect((await server.timeOut(rest.post("fetch", { queues: ["p1"], timeout: 1 }))).status).toBe(204);
     const waiting = rest.post("fetch", { queues: ["p1"], timeout: 20 });
+    await server.whenFetchesWait();
     await rest.add("p1");
     expect((await rest.post("queues/p1/resume")).json).toEqual({ status: "resumed" });
     expect((await waiting).status).toBe(200);
@@ -271,7 +272,7 @@ describe("queues", () => {
         state,
         state === "pending" || state === "scheduled" ? 404 : 200,
       ]);
-    expect((await rest.post("fetch", { queues: ["clear-pending"], timeout: 1 })).status).toBe(204);
+    expect((await server.timeOut(rest.post("fetch", { queues: ["clear-pending"], timeout: 1 }))).status).toBe(204);
   });
 
   it("DELETE /queues/{name} takes every job and the queue with it; an unknown queue is fine", async () => {
@@ -302,10 +303,13 @@ describe("queues", () => {
     await rest.post("enqueue/batch", { jobs: [{ queue: "t1" }, { queue: "t1" }, { queue: "t1" }] });
     expect((await rest.post("queues/t1/throttle", { rate: 2, window_ms: 400 })).json).toEqual({ status: "ok" });
     expect(await queue("t1")).toMatchObject({ rate_limit: 2, rate_window_ms: 400 });
-    const from = performance.now();
     expect((await rest.post("fetch/batch", { queues: ["t1"], count: 3 })).json.jobs).toHaveLength(2);
-    expect((await rest.post("fetch", { queues: ["t1"], timeout: 20 })).status).toBe(200);
-    expect(performance.now() - from).toBeGreaterThanOrEqual(395);
+    const waiting = rest.post("fetch", { queues: ["t1"], timeout: 20 });
+    await server.whenFetchesWait();
+    await server.advance(399);
+    expect((await queue("t1")).pending).toBe(1);
+    await server.advance(2);
+    expect((await waiting).status).toBe(200);
     expect((await rest.delete("queues/t1/throttle")).json).toEqual({ status: "ok" });
     expect(await queue("t1")).not.toHaveProperty("rate_limit");
   });
@@ -330,7 +334,9 @@ describe("workers", () => {
   it("lists who holds or held jobs, newest first", async () => {
     await rest.add("work");
     await rest.add("work");
+    await server.advance(1);
     await rest.post("fetch", { queues: ["work", "more"], worker_id: "old", hostname: "host-a" });
+    await server.advance(1);
     await rest.post("fetch", { queues: ["work"], worker_id: "new", hostname: "" });
     const workers = (await rest.get("workers")).json as { id: string; [name: string]: unknown }[];
     expect(workers.map((w) => w.id).slice(0, 2)).toEqual(["new", "old"]);
@@ -349,8 +355,8 @@ describe("workers", () => {
 describe("expiry", () => {
   it("a job that waits past its time is dead with the reason", async () => {
     const id = await rest.add("expire", { expire_after: "1ms" });
-    let job = await rest.job(id);
-    while (job.state === "pending") job = await rest.job(id);
+    await server.advance(10);
+    const job = await rest.job(id);
     expect(job.state).toBe("dead");
     expect(job.errors).toEqual([
       { id: 1, job_id: id, attempt: 0, error: "job expired", created_at: expect.any(String) },

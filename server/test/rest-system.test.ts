@@ -1,4 +1,5 @@
-import { beforeAll, describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it, vi } from "vitest";
+import { ReadTurns } from "../src/read-turns.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer, Rest } from "./rest.js";
 
@@ -62,13 +63,17 @@ describe("every answer", () => {
   });
 
   it("Server-Timing says how long it really took", async () => {
-    const from = performance.now();
-    const { headers } = await rest.post("fetch", { queues: ["timing"], timeout: 1 });
+    const { headers } = await server.timeOut(rest.post("fetch", { queues: ["timing"], timeout: 1 }));
     const ms = Number(/dur=([\d.]+)/.exec(String(headers["server-timing"]))?.[1]);
-    expect(ms).toBeGreaterThan(990);
-    expect(ms).toBeLessThanOrEqual(performance.now() - from + 1);
+    expect(ms).toBe(1000);
+    const { first } = ReadTurns.prototype;
+    const slow = vi.spyOn(ReadTurns.prototype, "first").mockImplementationOnce(function (this: ReadTurns, call) {
+      server.clock.jump(7);
+      return first.call(this, call);
+    });
     const metrics = await rest.get("metrics");
-    expect(Number(/dur=([\d.]+)/.exec(String(metrics.headers["server-timing"]))?.[1])).toBeGreaterThan(0);
+    slow.mockRestore();
+    expect(Number(/dur=([\d.]+)/.exec(String(metrics.headers["server-timing"]))?.[1])).toBe(7);
   });
 
   it("a REST answer is JSON and a newline", async () => {

@@ -37,7 +37,7 @@ describe("POST /fetch", () => {
   });
 
   it("answers 204 with an empty body when nothing came", async () => {
-    const answer = await rest.post("fetch", { queues: ["nothing-here"], timeout: 1 });
+    const answer = await server.timeOut(rest.post("fetch", { queues: ["nothing-here"], timeout: 1 }));
     expect([answer.status, answer.text, answer.headers["content-length"]]).toEqual([204, "", undefined]);
   });
 
@@ -69,6 +69,7 @@ describe("POST /fetch", () => {
   it("a lease that ends gives the job to the next one, with the attempt after it and a higher fence", async () => {
     const id = await rest.add("lease", { retry_backoff: "none" });
     const first = await rest.take("lease", 1);
+    await server.advance(1010);
     const second = await rest.take("lease", 5);
     expect(second.job_id).toBe(id);
     expect(second.attempt).toBe(2);
@@ -99,7 +100,7 @@ describe("POST /fetch/batch", () => {
     await rest.post("enqueue/batch", { jobs });
     expect((await rest.post("fetch/batch", { queues: ["fb3"] })).json.jobs).toHaveLength(1);
     expect((await rest.post("fetch/batch", { queues: ["fb3"], count: 10_000 })).json.jobs).toHaveLength(512);
-    const none = await rest.post("fetch/batch", { queues: ["fb-none"], count: 3, timeout: 1 });
+    const none = await server.timeOut(rest.post("fetch/batch", { queues: ["fb-none"], count: 3, timeout: 1 }));
     expect([none.status, none.json]).toEqual([200, { jobs: [] }]);
   });
 });
@@ -142,6 +143,7 @@ describe("POST /ack/{job_id}", () => {
   it("refuses a stale fence with 409 and takes the right one", async () => {
     const id = await rest.add("a3", { retry_backoff: "none" });
     const first = await rest.take("a3", 1);
+    await server.advance(1010);
     const second = await rest.take("a3", 5);
     const stale = await rest.post(`ack/${id}`, { fence: first.fence });
     expect([stale.status, stale.json.code]).toEqual([409, "STALE_FENCE"]);
@@ -252,7 +254,8 @@ describe("POST /fail/{job_id}", () => {
     };
     expect(await fail()).toBe(retry_backoff === "none" ? 0 : 1000);
     // The next attempt is moved forward by hand.
-    if (retry_backoff !== "none") await rest.post(`jobs/${id}/retry`);
+    if (retry_backoff === "none") await server.advance(5);
+    else await rest.post(`jobs/${id}/retry`);
     expect(await fail()).toBe(second);
   });
 

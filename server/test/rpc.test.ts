@@ -86,7 +86,7 @@ describe.each(protocols)("every unary method over %s", (protocol) => {
     ]);
     const failed = await worker.fail({ jobId: hook.jobId, error: "no", backtrace: "line" });
     expect(failed).toMatchObject({ status: "retrying", attemptsRemaining: 2 });
-    expect(Number(failed.nextAttemptAt?.seconds) * 1000).toBeGreaterThan(Date.now());
+    expect(Number(failed.nextAttemptAt?.seconds) * 1000).toBeGreaterThan(server.clock.nowMs());
   });
 
   it("JobService", async () => {
@@ -226,8 +226,8 @@ describe("differences to REST that v0.3 clients rely on", () => {
   it("an empty payload is {}, and an empty fetch is found=false with status OK", async () => {
     const { jobId } = await rpc.worker.enqueue({ queue: "d2", payloadJson: " " });
     expect((await rpc.job.getJob({ jobId })).job?.payloadJson).toBe("{}");
-    expect((await rpc.worker.fetch({ queues: ["d-none"], leaseDuration: 1 })).found).toBe(false);
-    expect((await rpc.worker.fetchBatch({ queues: ["d-none"], leaseDuration: 1 })).jobs).toEqual([]);
+    expect((await server.timeOut(rpc.worker.fetch({ queues: ["d-none"], leaseDuration: 1 }))).found).toBe(false);
+    expect((await server.timeOut(rpc.worker.fetchBatch({ queues: ["d-none"], leaseDuration: 1 }))).jobs).toEqual([]);
   });
 
   it("fetch batch is not capped at 512, ack batch neither", async () => {

@@ -26,6 +26,7 @@ describe("a schedule over REST", () => {
       201,
       { id: expect.stringMatching(/^sched_[0-9a-f]{26}$/), name: "nightly", replaced: false },
     ]);
+    await server.idle();
     const shown = await schedule("nightly");
     expect(shown).toMatchObject({
       name: "nightly",
@@ -72,17 +73,18 @@ describe("a schedule over REST", () => {
     });
     await rest.post("schedules", { name: "every", cron: "@every 1s", overlap: "allow", job: { queue: "ticks" } });
     const seen = new Map<string, number>();
-    for (const endMs = Date.now() + 20_000; seen.size < 6 && Date.now() < endMs; ) {
+    for (let i = 0; i < 6; i++) {
+      if (i % 2 === 0) await server.advance(1000);
       const { json } = await rest.post("fetch", { queues: ["ticks"], worker_id: "w", timeout: 20 });
-      if (!json) continue;
       const job = await rest.job(json.job_id);
       const late = Date.parse(job.created_at) - Date.parse(job.schedule_slot_at);
       expect(late).toBeGreaterThanOrEqual(0);
+      expect(late).toBeLessThan(1000);
       expect(seen.has(`${job.schedule_id} ${job.schedule_slot_at}`)).toBe(false);
       seen.set(`${job.schedule_id} ${job.schedule_slot_at}`, late);
       await rest.post(`ack/${json.job_id}`);
     }
-    expect(seen.size).toBeGreaterThanOrEqual(6);
+    expect((await rest.get("queues")).json).toMatchObject([{ name: "ticks", enqueued: 6 }]);
     expect(new Set([...seen.keys()].map((key) => key.split(" ")[0])).size).toBe(2);
     for (const name of ["second", "every"]) {
       expect((await rest.post(`schedules/${name}/pause`)).json).toEqual({ status: "paused" });
@@ -98,7 +100,8 @@ describe("a schedule over REST", () => {
     expect([run.status, run.json.job_id]).toEqual([201, expect.stringMatching(/^job_/)]);
     expect((await rest.job(run.json.job_id)).schedule_id).toMatch(/^sched_/);
     expect((await rest.post("schedules/second/resume")).json).toEqual({ status: "resumed" });
-    expect(Date.parse((await schedule("second")).next_run_at)).toBeGreaterThan(Date.now() - 1000);
+    await server.idle();
+    expect(Date.parse((await schedule("second")).next_run_at)).toBeGreaterThan(server.clock.nowMs());
     await rest.delete("schedules/second");
     await rest.delete("schedules/every");
   });

@@ -21,7 +21,7 @@ beforeAll(async () => {
   });
   ids.c = await rest.add("mail", {
     payload: { flag: true, text: "50%_<done>" },
-    scheduled_at: new Date(Date.now() + 3_600_000).toISOString(),
+    scheduled_at: new Date(server.clock.nowMs() + 3_600_000).toISOString(),
   });
   ids.d = await rest.add("report.daily", { payload: { empty: null }, max_retries: 1, parent_id: ids.a });
   ids.e = await rest.add("report.weekly", { payload: [1, 2, 3], expire_after: "24h" });
@@ -180,13 +180,13 @@ describe("POST /jobs/search", () => {
     const answer = await rest.post("jobs/search", {});
     const index = Number(answer.headers["corvo-log-index"]);
     expect(index).toBeGreaterThan(0);
-    const started = Date.now();
-    const later = await rest.post("jobs/search", { min_index: index + 50_000 });
+    const waiting = rest.post("jobs/search", { min_index: index + 50_000 });
+    await server.clock.whenTimerIsSet(5000);
+    await server.advance(5000);
+    const later = await waiting;
     expect([later.status, later.json.code]).toEqual([409, "BEHIND"]);
-    expect(Date.now() - started).toBeGreaterThan(4_000);
     // This one will not arrive in time: rejected at once.
     expect((await rest.post("jobs/search", { min_index: index + 1_000_000 })).json.code).toBe("BEHIND");
-    expect(Date.now() - started).toBeLessThan(9_000);
   });
 
   it("forgets what is deleted, cleared and destroyed", async () => {
@@ -317,7 +317,8 @@ describe("the view itself", () => {
     const found = async (q: string): Promise<number> =>
       (await busy.rest.get(`search/fulltext?q=${encodeURIComponent(q)}&limit=5`)).json.results.length;
     expect(await found("hay needle-1999")).toBe(1);
-    await expect.poll(() => found("1999 needle hay"), { timeout: 20_000 }).toBe(1);
+    // Words are indexed in the background of the index's thread, which has no injected clock.
+    await expect.poll(() => found("1999 needle hay")).toBe(1);
     await busy.stop();
   });
 

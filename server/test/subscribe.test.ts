@@ -67,7 +67,7 @@ describe("Subscribe", () => {
       expect(events[2].dataJson).toBe('{"half":true}');
       for (let i = 1; i < events.length; i++)
         expect(events[i].seq > events[i - 1].seq && events[i].atNs >= events[i - 1].atNs).toBe(true);
-      expect(Math.abs(Number(events[0].atNs / 1_000_000n) - Date.now())).toBeLessThan(60_000);
+      expect(Number(events[0].atNs / 1_000_000n)).toBe(server.clock.nowMs());
     },
   );
 
@@ -81,36 +81,17 @@ describe("Subscribe", () => {
     expect((await read(4, { queues: ["filter"], lastEventId: all[5].seq })).map((e) => e.type)).toEqual(life.slice(6));
   });
 
-  it("a sleeping subscriber hears of an event within milliseconds", async () => {
-    const seen: { at: number; jobId: string }[] = [];
+  it("a waiting subscriber hears of each event without any time passing", async () => {
     const abort = new AbortController();
-    let heard = (): void => {};
-    const listening = (async () => {
-      for await (const event of rpc.worker.subscribe(
-        { queues: ["live"], types: ["enqueued"] },
-        { signal: abort.signal },
-      )) {
-        seen.push({ at: performance.now(), jobId: event.jobId });
-        heard();
-      }
-    })().catch(() => "left");
-    const gaps: number[] = [];
-    for (let i = 0; i < 10; i++) {
-      const told = new Promise<void>((resolve) => {
-        heard = resolve;
-      });
+    const wish = { queues: ["live"], types: ["enqueued"] };
+    const events = rpc.worker.subscribe(wish, { signal: abort.signal })[Symbol.asyncIterator]();
+    for (let i = 0; i < 3; i++) {
+      const next = events.next();
       const { jobId } = await rpc.worker.enqueue({ queue: "live" });
-      const from = performance.now();
-      await told;
-      expect(seen[i].jobId).toBe(jobId);
-      gaps.push(Math.max(0, seen[i].at - from));
+      expect((await next).value.jobId).toBe(jobId);
     }
-    gaps.sort((a, b) => a - b);
-    console.log(
-      `  from an enqueue's answer to the event: median ${gaps[5].toFixed(1)} ms, slowest ${gaps[9].toFixed(1)} ms`,
-    );
     abort.abort();
-    expect(await listening).toBe("left");
+    await expect(events.next()).rejects.toThrow("aborted");
   });
 
   it("many subscribers hear the same", async () => {

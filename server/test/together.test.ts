@@ -130,7 +130,7 @@ test("how many batches may be open is the server's to say, not the request's", a
 test("a ring cannot close: an id that is still to come is refused", async () => {
   const { jobId } = await server.rpc.worker.enqueue({ queue: "q" });
   // The same millisecond or later, with a sequence that no job has yet.
-  const later = formatJobId(Date.now() + 3_600_000, 2 ** 39);
+  const later = formatJobId(server.clock.nowMs() + 3_600_000, 2 ** 39);
   const answer = await server.rest.post("enqueue", { queue: "q", depends_on: [jobId, later] });
   expect([answer.status, answer.json.field]).toEqual([409, "depends_on[1]"]);
   expect(answer.json.error).toContain("can only depend on earlier ones");

@@ -10,10 +10,16 @@ it("the read view can be rebuilt after an error while it indexed words", async (
     .exec(`CREATE TRIGGER second_step BEFORE UPDATE ON facts WHEN new.name = 'words' AND new.value > 100
       BEGIN SELECT RAISE(FAIL, 'disk is full'); END`)
     .close();
-  const { rest, lines } = await serve({}, first.dir);
+  const { rest, lines, idle } = await serve({}, first.dir);
   await rest.post("enqueue/batch", { jobs: Array(300).fill({ queue: "words", payload: "needle" }) });
+  // Words are indexed in the background, and the first write after the error reports it.
   await expect
-    .poll(() => rest.add("words").then(() => lines.join("\n")))
+    .poll(() =>
+      rest
+        .add("words")
+        .then(idle)
+        .then(() => lines.join("\n")),
+    )
     .toMatch(/the read view cannot be written.*disk is full/);
   expect((await rest.post("admin/rebuild-sqlite")).json).toMatchObject({ rebuilt: true });
   expect((await rest.get("search/fulltext?q=needle&limit=5")).json.results).toHaveLength(5);

@@ -34,7 +34,7 @@ test("a worker that has fetched nothing is listed with what it says, and its hea
     sdk_version: "1.2.3",
     slots: 8,
   });
-  expect(Date.now() - Date.parse(last_heartbeat)).toBeLessThan(60_000);
+  expect(Date.parse(last_heartbeat)).toBe(server.clock.nowMs());
   expect(started_at).toBe(last_heartbeat);
 });
 
@@ -59,14 +59,14 @@ test("who names no queue is not listed before it fetches: nobody knows whose it 
 test("a worker that waits for jobs is listed and alive, without any heartbeat", async () => {
   const one = await serve();
   const waiting = one.rest.post("fetch", { queues: ["later"], worker_id: "waits", hostname: "h", timeout: 60 });
-  await untilAsleep(one);
+  await one.whenFetchesWait();
   const [first] = (await one.rest.get("workers")).json;
   expect(first).toMatchObject({ id: "waits", hostname: "h", queues: '["later"]', active: 0 });
-  await expect
-    .poll(async () => Date.parse((await one.rest.get("workers")).json[0].last_heartbeat))
-    .toBeGreaterThan(Date.parse(first.last_heartbeat));
+  await one.advance(2000);
+  expect(Date.parse((await one.rest.get("workers")).json[0].last_heartbeat)).toBe(one.clock.nowMs());
   await one.rest.add("later");
   expect((await waiting).status).toBe(200);
+  await one.advance(1);
   const stream = new AbortController();
   const answers = one.rpc.worker.streamLifecycle(
     (async function* () {
@@ -78,7 +78,7 @@ test("a worker that waits for jobs is listed and alive, without any heartbeat", 
   const answer = answers[Symbol.asyncIterator]()
     .next()
     .catch(() => {});
-  await untilAsleep(one);
+  await one.whenFetchesWait();
   expect((await one.rest.get("workers")).json.map(({ id }: { id: string }) => id)).toEqual(["streams", "waits"]);
   stream.abort();
   await answer;
@@ -133,13 +133,8 @@ test("a namespace sees its own workers, under its own queues", async () => {
   ]);
 });
 
-const untilAsleep = (one: TestServer) =>
-  expect
-    .poll(async () => (await one.rest.get("metrics")).text, { timeout: 20_000 })
-    .toMatch(/^corvo_fetch_waiters 1$/m);
-
 test("a quiet worker is granted nothing on any path until it is resumed, and a restart does not forget it", async () => {
-  let one = await serve({ "idle-fetch-sleep": "20ms" });
+  let one = await serve({ "idle-fetch-sleep": "0s" });
   const { dir } = one;
   const order = (what: string, id = "q1") => one.rest.post(`workers/${id}/${what}`, {});
   const fetch = (worker: string, timeout = 1) =>
@@ -157,29 +152,30 @@ test("a quiet worker is granted nothing on any path until it is resumed, and a r
     worker: { worker_id: "q1", hostname: "h", queues: ["quiet"], capabilities: ["quiet", "stop"] },
   });
   const asleep = fetch("q1", 60);
-  await untilAsleep(one);
+  await one.whenFetchesWait();
   expect((await order("quiet")).json).toEqual({ status: "quiet" });
   expect((await asleep).status).toBe(204); // it would have waited for a minute
   const id = await one.rest.add("quiet");
-  expect((await fetch("q1")).status).toBe(204);
+  expect((await one.timeOut(fetch("q1"))).status).toBe(204);
   expect(
-    (await one.rest.post("fetch/batch", { queues: ["quiet"], worker_id: "q1", timeout: 1, count: 3 })).json.jobs,
+    (await one.timeOut(one.rest.post("fetch/batch", { queues: ["quiet"], worker_id: "q1", timeout: 1, count: 3 }))).json
+      .jobs,
   ).toEqual([]);
-  expect((await frame({})).jobs).toEqual([]);
+  expect((await one.timeOut(frame({}))).jobs).toEqual([]);
   // the rest of the frame is executed
-  expect((await frame({ enqueues: [{ queue: "other" }] })).enqueueOutcomes).toHaveLength(1);
+  expect((await frame({ waitMs: 0, enqueues: [{ queue: "other" }] })).enqueueOutcomes).toHaveLength(1);
   expect(
     (await one.rest.post("heartbeat", { worker: { worker_id: "q1", hostname: "h", queues: ["quiet"] } })).json,
   ).toEqual({ jobs: {}, order: "quiet" });
   expect((await one.rest.get("workers")).json[0]).toMatchObject({ id: "q1", order: "quiet" });
   await one.stop();
   one = await serve({}, dir);
-  expect((await fetch("q1")).status).toBe(204);
+  expect((await one.timeOut(fetch("q1"))).status).toBe(204);
   const resting = fetch("q1", 60);
-  await untilAsleep(one);
+  await one.whenFetchesWait();
   expect((await order("resume")).json).toEqual({ status: "resumed" });
   expect((await resting).status).toBe(204);
-  expect((await fetch("q1")).json.job_id).toBe(id);
+  expect((await one.timeOut(fetch("q1"))).json.job_id).toBe(id);
   await one.stop();
 });
 
@@ -189,7 +185,9 @@ test("a fetch that comes again gets what it was granted before the order", async
   const granted = (await server.rest.post("fetch", asked)).json;
   await server.rest.post("workers/again-1/quiet", {});
   expect((await server.rest.post("fetch", asked)).json).toEqual(granted);
-  expect((await server.rest.post("fetch", { ...asked, request_id: "r-other", timeout: 1 })).status).toBe(204);
+  expect(
+    (await server.timeOut(server.rest.post("fetch", { ...asked, request_id: "r-other", timeout: 1 }))).status,
+  ).toBe(204);
 });
 
 test("an order is for a worker that is there, of the caller's namespace, from an operator, audited, and ends when the worker leaves", async () => {

@@ -6,6 +6,7 @@ import {
   type HandlerContext,
   type UnaryRequest,
 } from "@connectrpc/connect";
+import type { Clock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 
 const callKey = createContextKey<Call | undefined>(undefined, { description: "call" });
@@ -29,7 +30,10 @@ export class CallContext implements HandlerContext {
   private aborts: AbortController | undefined;
   private own: ContextValues | undefined;
 
-  constructor(readonly call: Call) {}
+  constructor(
+    readonly call: Call,
+    private readonly clock: Clock,
+  ) {}
 
   get method(): DescMethod {
     return this.call.method;
@@ -66,7 +70,7 @@ export class CallContext implements HandlerContext {
     return this.aborts.signal;
   }
   readonly timeoutMs = (): number | undefined =>
-    this.call.deadlineMs === undefined ? undefined : Math.max(0, this.call.deadlineMs - performance.now());
+    this.call.deadlineMs === undefined ? undefined : Math.max(0, this.call.deadlineMs - this.clock.monotonicMs());
 
   /** Hands over the headers that the service has set. */
   sendHeaders(): void {

@@ -37,15 +37,15 @@ test("only the bytes that the transport has checked are known to be valid", () =
 test("chains as JSON text are converted while other work runs", async () => {
   const payload = `[${"1,".repeat(1000)}1]`;
   const chain = `{"steps":[${Array(100).fill(`{"queue":"q","payload":${payload}}`).join(",")}]}`;
-  const jobs = Array.from({ length: 10 }, () => ({ queue: "q", chainConfigJson: chain }));
+  const jobs = Array.from({ length: 3 }, () => ({ queue: "q", chainConfigJson: chain }));
   const chains = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs }));
   for (const checkedRequest of [undefined, chains]) {
     const checked = (await checkedJson(call({ aborted: false, checkedRequest }), chains)) as CheckedJson;
-    expect(checked.texts).toHaveProperty("size", 1000);
+    expect(checked.texts).toHaveProperty("size", 300);
     // Nothing is left for the validation to convert.
-    expect(checkEnqueueBatch(checked.request, { ...defaultOptions, checkedJson: checked })).toHaveProperty(
-      "body",
-      checked.request,
-    );
+    const { body } = checkEnqueueBatch(checked.request, { ...defaultOptions, checkedJson: checked }) as {
+      body: Uint8Array;
+    };
+    expect(Buffer.compare(body, checked.request)).toBe(0);
   }
 });

@@ -31,7 +31,7 @@ test("malformed bytes are refused in the same words", () => {
 test("unknown fields take no memory", () => {
   const unknown = Buffer.alloc(999, Buffer.from([0xf8, 0x7f, 0])); // field 2047, 333 times
   const message = decode(BulkRequestSchema, Buffer.concat([request, unknown]));
-  expect(toBinary(BulkRequestSchema, message)).toEqual(request);
+  expect(Buffer.compare(toBinary(BulkRequestSchema, message), request)).toBe(0);
   expect([...decodeSteps(BulkRequestSchema, unknown)]).toHaveLength(1);
   const steps = decodeSteps(BulkRequestSchema, unknown);
   steps.next();

@@ -2,6 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { Interceptor, ServiceImpl } from "@connectrpc/connect";
 import { AdminService, RestoreRequestSchema, RestoreResponseSchema } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { EventService, ListEventsRequestSchema, ListEventsResponseSchema } from "@corvo/gen/corvo/v1/event_pb.js";
+import { ManualClock } from "@corvo/protocol";
 import type { BidiHandler, Call, Handler, Route, ServerStreamHandler, UnaryHandler } from "@corvo/transport";
 import { expect, it } from "vitest";
 import { decode } from "./messages.js";
@@ -36,7 +37,7 @@ function handler<H extends Handler>(routes: Route[], name: string): H {
 }
 
 const restore = (impl: ServiceImpl<typeof AdminService>["restore"]): BidiHandler =>
-  handler(methodRoutes(AdminService, { restore: impl }), "Restore");
+  handler(methodRoutes(new ManualClock(), AdminService, { restore: impl }), "Restore");
 const part = (text: string): Uint8Array =>
   toBinary(RestoreRequestSchema, create(RestoreRequestSchema, { data: Buffer.from(text) }));
 const nothing = { send() {}, end() {} };
@@ -60,7 +61,7 @@ it("runs interceptors in their order around a method, and sends the headers that
     },
   };
   const list = handler<UnaryHandler>(
-    serviceRoutes(EventService, implementation, [noted("first"), noted("second")]),
+    serviceRoutes(new ManualClock(), EventService, implementation, [noted("first"), noted("second")]),
     "ListEvents",
   );
   const caller = call();
@@ -79,7 +80,7 @@ it("ends a stream of responses with its call, even while the method waits", asyn
   const waiting = new Promise<void>((resolve) => {
     waits = resolve;
   });
-  const routes = methodRoutes(AdminService, {
+  const routes = methodRoutes(new ManualClock(), AdminService, {
     async *backup() {
       yield { data: Buffer.from("one") };
       waits();

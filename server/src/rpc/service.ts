@@ -8,6 +8,7 @@ import {
   type ServiceImpl,
   type UnaryResponse,
 } from "@connectrpc/connect";
+import type { Clock } from "@corvo/protocol";
 import {
   type BidiHandler,
   type Call,
@@ -25,15 +26,17 @@ type Implementation<Kind> = Extract<MethodImplSpec, { kind: Kind }>;
 
 /** The routes of a service: their handlers decode requests, run the interceptors and the method, and encode responses. */
 export function serviceRoutes<S extends DescService>(
+  clock: Clock,
   service: S,
   implementation: ServiceImpl<S>,
   interceptors: readonly Interceptor[] = [],
 ): Route[] {
-  return methodRoutes(service, implementation, interceptors);
+  return methodRoutes(clock, service, implementation, interceptors);
 }
 
 /** The routes of some methods of a service. */
 export function methodRoutes<S extends DescService>(
+  clock: Clock,
   service: S,
   methods: Partial<ServiceImpl<S>>,
   interceptors: readonly Interceptor[] = [],
@@ -42,24 +45,32 @@ export function methodRoutes<S extends DescService>(
     .filter((method) => method.localName in methods)
     .map((method) => {
       const implementation = methods[method.localName as keyof S["method"]] as MethodImpl<typeof method>;
-      return { method, handler: handlerOf(createMethodImplSpec(method, implementation), interceptors), hot: false };
+      return {
+        method,
+        handler: handlerOf(clock, createMethodImplSpec(method, implementation), interceptors),
+        hot: false,
+      };
     });
 }
 
-function handlerOf(spec: MethodImplSpec, interceptors: readonly Interceptor[]): Handler {
+function handlerOf(clock: Clock, spec: MethodImplSpec, interceptors: readonly Interceptor[]): Handler {
   switch (spec.kind) {
     case "unary":
-      return unary(spec, interceptors);
+      return unary(clock, spec, interceptors);
     case "server_streaming":
-      return serverStream(spec);
+      return serverStream(clock, spec);
     case "client_streaming":
-      return clientStream(spec);
+      return clientStream(clock, spec);
     case "bidi_streaming":
       throw new Error(`${spec.method.name} needs a native handler`);
   }
 }
 
-function unary({ method, impl }: Implementation<"unary">, interceptors: readonly Interceptor[]): UnaryHandler {
+function unary(
+  clock: Clock,
+  { method, impl }: Implementation<"unary">,
+  interceptors: readonly Interceptor[],
+): UnaryHandler {
   const run = async (request: InterceptedCall): Promise<UnaryResponse> => ({
     stream: false,
     service: method.parent,
@@ -73,7 +84,7 @@ function unary({ method, impl }: Implementation<"unary">, interceptors: readonly
   return {
     kind: "unary",
     async handle(call, bytes) {
-      const context = new CallContext(call);
+      const context = new CallContext(call, clock);
       try {
         const request =
           bytes.length <= shortRequestBytesMax
@@ -88,11 +99,11 @@ function unary({ method, impl }: Implementation<"unary">, interceptors: readonly
   };
 }
 
-function serverStream({ method, impl }: Implementation<"server_streaming">): ServerStreamHandler {
+function serverStream(clock: Clock, { method, impl }: Implementation<"server_streaming">): ServerStreamHandler {
   return {
     kind: "server_stream",
     async handle(call, request, out) {
-      const context = new CallContext(call);
+      const context = new CallContext(call, clock);
       for await (const response of untilAborted(call, impl(decode(method.input, request), context))) {
         context.sendHeaders();
         await out.send(encode(method.output, response));
@@ -125,11 +136,11 @@ export async function* untilAborted<T>(
   }
 }
 
-function clientStream({ method, impl }: Implementation<"client_streaming">): BidiHandler {
+function clientStream(clock: Clock, { method, impl }: Implementation<"client_streaming">): BidiHandler {
   return {
     kind: "bidi",
     open(call, out) {
-      const context = new CallContext(call);
+      const context = new CallContext(call, clock);
       const { readable, writable } = new TransformStream<Message, Message>();
       const requests = writable.getWriter();
       call.onAbort(() => void requests.abort(new RpcError("canceled", "", "canceled by the caller")).catch(() => {}));
