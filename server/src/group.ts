@@ -100,7 +100,7 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
     const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = all;
     const clientNames = limitNames(options.trustedProxies);
     const workers = new WorkerRegistry(() => clock.nowMs());
-    const reports = membership?.reports ?? new NodeReports(options.dataDir);
+    const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
     reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
     const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
     const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);

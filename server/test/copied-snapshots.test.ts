@@ -4,6 +4,8 @@ import { expect, it } from "vitest";
 import { serve, temporaryDirectory } from "./harness.js";
 import { spawnServer } from "./process.js";
 
+const flags = { "read-view": "false" };
+
 const snapshotsIn = (dir: string): string[] =>
   readdirSync(dir)
     .filter((name) => name.endsWith(".snap"))
@@ -11,7 +13,7 @@ const snapshotsIn = (dir: string): string[] =>
 
 /** Copies the snapshots of a server with jobs in several states into a new directory. */
 async function copies(): Promise<{ dir: string; names: string[]; ids: Record<"done" | "waits" | "later", string> }> {
-  const { rest, dir, stop } = await serve({ "snapshot-threshold": "20" });
+  const { rest, dir, stop } = await serve({ ...flags, "snapshot-threshold": "20" });
   const done = await rest.add("mail");
   await rest.take("mail");
   await rest.post(`ack/${done}`, {});
@@ -32,7 +34,7 @@ async function copies(): Promise<{ dir: string; names: string[]; ids: Record<"do
 it("a directory with nothing but copied snapshots is served: every job as it was", async () => {
   const { dir, names, ids } = await copies();
   mkdirSync(join(dir, "lost+found"));
-  const first = await serve({}, dir);
+  const first = await serve(flags, dir);
   expect(await first.rest.job(ids.waits)).toMatchObject({ state: "pending", payload: { n: 1 } });
   expect(await first.rest.job(ids.later)).toMatchObject({ state: "scheduled", scheduled_at: "2100-01-01T00:00:00Z" });
   expect(await first.rest.job(ids.done)).toMatchObject({ state: "completed" });
@@ -45,7 +47,7 @@ it("a directory with nothing but copied snapshots is served: every job as it was
   await first.rest.take("mail");
   await first.rest.post(`ack/${ids.waits}`, {});
   await first.stop();
-  const again = await serve({}, dir);
+  const again = await serve(flags, dir);
   expect(await again.rest.job(ids.waits)).toMatchObject({ state: "completed" });
   expect(await queue(again.rest)).toMatchObject({ pending: 0, completed: 2 });
 });
@@ -61,7 +63,7 @@ it("the older copy is used when the newest is damaged; without an intact one not
   const both = temporaryDirectory();
   damage(names[1]);
   cpSync(dir, both, { recursive: true });
-  const served = await serve({}, dir);
+  const served = await serve(flags, dir);
   expect(await served.rest.job(ids.waits)).toMatchObject({ state: "pending" });
 
   writeFileSync(join(both, "snapshots", names[0]), "not a snapshot");
@@ -75,24 +77,24 @@ it("copies for several shards are refused, and stay as they are", async () => {
   const { dir, names } = await copies();
   const root = temporaryDirectory();
   for (const shard of ["shard-00", "shard-01"]) cpSync(dir, join(root, shard), { recursive: true });
-  await expect(serve({ "raft-shards": "2" }, root)).rejects.toThrow("corvo backup");
+  await expect(serve({ ...flags, "raft-shards": "2" }, root)).rejects.toThrow("corvo backup");
   expect(snapshotsIn(join(root, "shard-00/snapshots"))).toEqual(names);
 });
 
 it("copies of one shard are refused with several, and are served without the flag afterwards", async () => {
   const { dir, ids } = await copies();
-  await expect(serve({ "raft-shards": "2" }, dir)).rejects.toThrow("leave out --raft-shards");
-  expect(await (await serve({}, dir)).rest.job(ids.waits)).toMatchObject({ state: "pending" });
+  await expect(serve({ ...flags, "raft-shards": "2" }, dir)).rejects.toThrow("leave out --raft-shards");
+  expect(await (await serve(flags, dir)).rest.job(ids.waits)).toMatchObject({ state: "pending" });
 });
 
 it("a shard whose first start ended after its directories starts again", async () => {
   const root = temporaryDirectory();
   mkdirSync(join(root, "shard-01/snapshots/archive"), { recursive: true });
-  expect((await (await serve({ "raft-shards": "2" }, root)).rest.get("queues")).json).toEqual([]);
+  expect((await (await serve({ ...flags, "raft-shards": "2" }, root)).rest.get("queues")).json).toEqual([]);
 });
 
 it("a copy is served although retention has dropped the finished jobs of its snapshot", async () => {
-  const { rest, dir, stop } = await serve({ retention: "2s", "retention-interval": "1s" });
+  const { rest, dir, stop, advance } = await serve({ ...flags, retention: "2s", "retention-interval": "1s" });
   const finishOne = async () => {
     const id = await rest.add("mail");
     await rest.take("mail");
@@ -101,10 +103,11 @@ it("a copy is served although retention has dropped the finished jobs of its sna
   await finishOne();
   const waits = await rest.add("later");
   await rest.get("admin/backup"); // writes a snapshot
-  await expect.poll(() => existsSync(join(dir, "snapshots/archive/dropped")), { timeout: 30_000 }).toBe(true);
+  const hasDropped = () => advance(1000).then(() => existsSync(join(dir, "snapshots/archive/dropped")));
+  await expect.poll(hasDropped).toBe(true);
   await finishOne();
   await stop();
   const copy = temporaryDirectory();
   cpSync(join(dir, "snapshots"), join(copy, "snapshots"), { recursive: true });
-  expect(await (await serve({}, copy)).rest.job(waits)).toMatchObject({ state: "pending" });
+  expect(await (await serve(flags, copy)).rest.job(waits)).toMatchObject({ state: "pending" });
 });

@@ -5,7 +5,7 @@ import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 
 const [data, headers, reset, settings, ping] = [0, 1, 3, 4, 6];

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { connect as connectSdk } from "@corvo/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
-import { cleanUps } from "./clean-up.js";
+import { cleanUpFromHere, cleanUps } from "./clean-up.js";
 import { clients, type Protocol } from "./harness.js";
 import { type Member, member, pair } from "./members.js";
 import { Rest } from "./rest.js";
@@ -11,7 +11,9 @@ import { Rest } from "./rest.js";
 let leader: Member;
 let follower: Member;
 beforeEach(async () => {
+  const cleanUp = cleanUpFromHere();
   ({ leader, follower } = await pair());
+  return cleanUp;
 });
 
 const leading = async (): Promise<Member> => {
@@ -57,10 +59,10 @@ test.each(losses)("calls go on at the next leader when the first one %s", async 
 test("a node that does not lead any more sends a call back, and the next leader gets it", async () => {
   const next = await leading();
   leader.stepDown();
+  const attempts = vi.spyOn(follower.cluster, "whenLeader");
   const made = new Rest(follower.port).post("enqueue", { queue: "mail" });
-  setTimeout(() => {
-    follower.cluster.leader = next;
-  }, 100);
+  await expect.poll(() => attempts.mock.calls.length).toBeGreaterThan(2);
+  follower.cluster.leader = next;
   expect((await made).status).toBe(201);
   expect((await new Rest(next.port).get(`jobs/${(await made).json.job_id}`)).json.queue).toBe("mail");
 });

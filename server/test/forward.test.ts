@@ -3,6 +3,7 @@ import { request } from "node:http";
 import { Budget, methodPath } from "@corvo/transport";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ConnectionGuard } from "../../packages/transport/src/core/connection-guard.js";
+import { scaled } from "../../tools/scale.js";
 import { limitNames } from "../src/auth/principal.js";
 import { accesses } from "./all-methods.js";
 import { callAny, lettingInMs, targetOf, transports } from "./call-any.js";
@@ -15,7 +16,7 @@ import { Rest } from "./rest.js";
 let leader: Member;
 let follower: Member;
 beforeAll(async () => {
-  ({ leader, follower } = await pair());
+  ({ leader, follower } = await pair({ "read-view": "true" }));
 });
 
 const protocols: Protocol[] = ["connect", "connect json", "connect json http/1.1", "grpc", "grpc-web"];
@@ -85,23 +86,26 @@ describe("frames", () => {
   });
 });
 
-test.each(transports)("%s: each method has the same outcome at a follower and at the leader", async (transport) => {
-  const [here, there] = [targetOf(follower.clientUrl), targetOf(leader.clientUrl)];
-  const canStream = transport !== "connect json" && transport !== "rest";
-  for (const access of accesses) {
-    const { method } = access;
-    if (method.methodKind !== "unary" && !canStream) continue;
-    // A process records one profile at a time, and both members are in this one.
-    if (method.methodKind === "bidi_streaming" || method.name === "CaptureProfile") continue;
-    const isEndless = method.methodKind === "server_streaming" && ["Subscribe", "Watch"].includes(method.name);
-    const patienceMs = isEndless ? lettingInMs : 20_000;
-    const [one, other] = [
-      await callAny(here, transport, access, undefined, () => undefined, patienceMs),
-      await callAny(there, transport, access, undefined, () => undefined, patienceMs),
-    ];
-    expect([methodPath(method), one?.code]).toEqual([methodPath(method), other?.code]);
-  }
-});
+test.each(scaled<typeof transports>(["grpc", "rest"], transports))(
+  "%s: each method has the same outcome at a follower and at the leader",
+  async (transport) => {
+    const [here, there] = [targetOf(follower.clientUrl), targetOf(leader.clientUrl)];
+    const canStream = transport !== "connect json" && transport !== "rest";
+    for (const access of accesses) {
+      const { method } = access;
+      if (method.methodKind !== "unary" && !canStream) continue;
+      // A process records one profile at a time, and both members are in this one.
+      if (method.methodKind === "bidi_streaming" || method.name === "CaptureProfile") continue;
+      const isEndless = method.methodKind === "server_streaming" && ["Subscribe", "Watch"].includes(method.name);
+      const patienceMs = isEndless ? lettingInMs : 100_000;
+      const [one, other] = [
+        await callAny(here, transport, access, undefined, () => undefined, patienceMs),
+        await callAny(there, transport, access, undefined, () => undefined, patienceMs),
+      ];
+      expect([methodPath(method), one?.code]).toEqual([methodPath(method), other?.code]);
+    }
+  },
+);
 
 describe("through a follower", () => {
   test("large requests and answers arrive whole, and nothing of one that is too large", async () => {

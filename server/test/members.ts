@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { type Clock, sleep } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import { lockDirectory } from "@corvo/storage";
 import type { Cluster } from "../src/cluster/cluster.js";
@@ -13,6 +13,7 @@ import { compileCore } from "../src/startup/replica.js";
 import { Restart } from "../src/startup/restart.js";
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
+import { runningClock } from "./running-clock.js";
 import { smallFiles } from "./small-files.js";
 
 /** What a member of a test believes of its cluster. The test changes it. */
@@ -34,7 +35,10 @@ export class Belief implements Cluster {
   #leader: Member | undefined;
   #changed: (() => void)[] = [];
 
-  constructor(readonly http: PeerHttp) {}
+  constructor(
+    readonly http: PeerHttp,
+    readonly clock: Clock,
+  ) {}
 
   get leader(): Member | undefined {
     return this.#leader;
@@ -45,18 +49,15 @@ export class Belief implements Cluster {
   }
   async whenLeader(timeoutMs: number): Promise<Member | undefined> {
     if (this.#leader !== undefined) return this.#leader;
-    let timer: NodeJS.Timeout | undefined;
-    await new Promise<void>((resolve) => {
-      this.#changed.push(resolve);
-      timer = setTimeout(resolve, Math.min(timeoutMs, this.patienceMs));
-    });
-    clearTimeout(timer);
+    const changed = new AbortController();
+    this.#changed.push(() => changed.abort());
+    await sleep(this.clock, Math.min(timeoutMs, this.patienceMs), changed.signal);
     return this.#leader;
   }
   /** Takes as long as a message to another machine and back. */
   async confirm(): Promise<boolean> {
     this.confirmations++;
-    await delay(5);
+    await sleep(this.clock, 5);
     return this.isConfirmed;
   }
 }
@@ -85,10 +86,11 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
     bind: "127.0.0.1:0",
     "data-dir": temporaryDirectory(),
     ...smallFiles,
+    "read-view": "false",
     "shutdown-timeout": "1s",
     ...flags,
   };
-  const options = resolveServerOptions(given, env);
+  const options = { ...resolveServerOptions(given, env), clock: runningClock() };
   const onFatal = (cause: unknown): void => void lines.push(`fatal ${cause}`);
   const close: (() => unknown)[] = [await lockDirectory(options.dataDir)];
   const opened = await openShards({ options, log, core: compileCore(), onFatal });
@@ -97,10 +99,10 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
   close.push(() => group.close());
   await group.replica.whenServing();
   const links = new TlsLinks({ credentials: { keys: [key] } });
-  const http = new PeerHttp(links);
+  const http = new PeerHttp(links, options.clock);
   const peers = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   close.push(() => peers.close());
-  const cluster = new Belief(http);
+  const cluster = new Belief(http, options.clock);
   const observers = await observe(group);
   close.push(() => observers.close());
   const listening = await listen({ ...group, cluster }, observers, new Restart(), undefined);

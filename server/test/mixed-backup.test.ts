@@ -17,7 +17,10 @@ function partsOf(backup: Buffer): Buffer[] {
 const joined = (...parts: Buffer[]): Buffer => Buffer.concat([...parts, endOfParts(parts.map(({ length }) => length))]);
 
 test("parts of different backups are refused by everything that reads a backup", async () => {
-  const [server, single] = [await serve({ "raft-shards": "2" }), await serve()];
+  const [server, single] = [
+    await serve({ "raft-shards": "2", "read-view": "false" }),
+    await serve({ "read-view": "false" }),
+  ];
   onTestFinished(async () => void (await Promise.all([server.stop(), single.stop()])));
   const earlier = partsOf(await backupOf(server));
   await server.rest.post("enqueue", { queue: "between" });

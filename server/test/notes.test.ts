@@ -21,6 +21,7 @@ it("keeps why a job was held, approved or cancelled, in its events and in the au
     expect((await server.rest.post(`jobs/${id}/${action}`, { note: `${action}: INC-4412` })).status).toBe(200);
     expect(await reasonOf(id, type)).toBe(`${action}: INC-4412`);
   }
+  await server.idle();
   const { json } = await server.rest.get("audit-logs");
   const notes = json.audit_logs.map(({ note }: { note?: string }) => note);
   expect(notes).toEqual(["cancel: INC-4412", "approve: INC-4412", "hold: INC-4412"]);
@@ -44,21 +45,23 @@ it("finds agent jobs, with their limits and progress", async () => {
   const own = lease.jobId === id ? lease : await rpc.worker.fetch({ queues: ["agents"], workerId: "w" });
   await rpc.worker.ack({ jobId: id, fence: own.fence, agentStatus: "continue", usage: { costUsd: 0.5 } });
   const find = async () => (await rest.post("jobs/search", { agent: true })).json.jobs;
-  await expect.poll(async () => (await find())[0]?.agent?.iteration).toBe(2);
+  await server.idle();
+  expect((await find())[0]?.agent?.iteration).toBe(2);
   expect((await find()).map((job: { id: string }) => job.id)).toEqual([id]);
   expect((await find())[0].agent).toMatchObject({ max_iterations: 8, max_cost_usd: 2, total_cost_usd: 0.5 });
   await rest.delete(`jobs/${id}`);
-  await expect.poll(find).toEqual([]);
+  await server.idle();
+  expect(await find()).toEqual([]);
 });
 
 it("tells since when the leader leads, how long commits take, and when the last backup was made", async () => {
   const status = async () => (await server.rest.get("cluster/status")).json;
   const before = await status();
-  expect(Date.parse(before.leader_since)).toBeLessThanOrEqual(Date.now());
+  expect(Date.parse(before.leader_since)).toBeLessThanOrEqual(server.clock.nowMs());
   expect(before.commit_p99_us).toBeGreaterThan(0);
   expect(before.backup_at).toBeUndefined();
   await (await fetch(`${server.url}/api/v1/admin/backup`)).arrayBuffer();
   const after = await status();
-  expect(Date.parse(after.backup_at)).toBeGreaterThan(Date.now() - 60_000);
-  expect(Date.parse(after.nodes[0].snapshot_at)).toBeGreaterThan(Date.now() - 60_000);
+  expect(Date.parse(after.backup_at)).toBeGreaterThan(server.clock.nowMs() - 60_000);
+  expect(Date.parse(after.nodes[0].snapshot_at)).toBeGreaterThan(server.clock.nowMs() - 60_000);
 });

@@ -27,12 +27,13 @@ export function steady(answer: unknown): unknown {
 
 export type OneAndFour = Awaited<ReturnType<typeof oneAndFour>>;
 
-/** Two servers that must answer the same: one with one shard, one with four. */
+/** Two servers that must answer the same: one with one shard, one with four. `four` is one that already runs. */
 export async function oneAndFour(
   flags: Record<string, string> = {},
-  four = (): Promise<TestServer> => serve({ "raft-shards": "4", ...flags }),
+  start: (flags: Record<string, string>) => Promise<TestServer> = serve,
+  four?: TestServer,
 ) {
-  const servers = await Promise.all([serve(flags), four()]);
+  const servers = await Promise.all([start(flags), four ?? start({ "raft-shards": "4", ...flags })]);
   return {
     one: servers[0],
     four: servers[1],

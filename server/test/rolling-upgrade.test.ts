@@ -1,5 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
-import { Verb } from "@corvo/protocol";
+import { sleep, Verb } from "@corvo/protocol";
 import type { Levels } from "@corvo/replica";
 import { connect, Worker } from "@corvo/sdk";
 import { expect, test } from "vitest";
@@ -7,6 +6,7 @@ import { freePort } from "../../packages/bench/src/free-port.js";
 import { Events } from "../../sdks/typescript/src/testing/events.js";
 import { cleanUps } from "./clean-up.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { runningClock } from "./running-clock.js";
 
 /** Two programs. In the later one, pausing a queue stands for a verb that is new. */
 const former: Levels = { max: 1, neededBy: () => 1, waitMs: 0 };
@@ -14,14 +14,21 @@ const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.PAUSE_QUE
 /** One in each shard. */
 const queues = ["a", "b"];
 /** Between two jobs of a queue, because all nodes share this thread. */
-const paceMs = 20;
+const paceMs = 100;
+const clock = runningClock(2);
 
 /** A node that has the same ports and data at each start. */
 async function node(name: string, join?: TestServer): Promise<(levels: Levels) => Promise<TestServer>> {
   const ports = { bind: `127.0.0.1:${await freePort()}`, "raft-bind": `127.0.0.1:${await freePort(2)}` };
-  const flags = { ...ports, "raft-shards": "2", "node-id": name, ...(join && { join: join.url }) };
+  const flags = {
+    ...ports,
+    "raft-shards": "2",
+    "read-view": "false",
+    "node-id": name,
+    ...(join && { join: join.url }),
+  };
   const dir = temporaryDirectory();
-  return (levels) => serve(flags, dir, { levels });
+  return (levels) => serve(flags, dir, { levels, clock });
 }
 
 /** The level of the cluster, and that of each voter that answers. */
@@ -41,7 +48,7 @@ function load(servers: readonly TestServer[]) {
   let isOver = false;
   const adding = Promise.allSettled(
     queues.map(async (queue) => {
-      for (; !isOver; await delay(paceMs)) ids.push((await client.enqueue(queue, {})).id);
+      for (; !isOver; await sleep(clock, paceMs)) ids.push((await client.enqueue(queue, {})).id);
     }),
   );
   const working = worker.run();
@@ -102,4 +109,4 @@ test("three nodes get a later program one after the other, and no call of the SD
 
   await expect.poll(pausing).toEqual([200, 200]);
   await expect((await node("n4", servers[0]))(former)).rejects.toThrow("the program of node n4 is too old");
-}, 300_000);
+});

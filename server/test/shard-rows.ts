@@ -18,7 +18,7 @@ export async function searchable(rest: Rest): Promise<void> {
   await expect.poll(async () => (await rest.post("jobs/search", { limit: 1, min_index })).status).toBe(200);
 }
 
-/** Everything that concerns several shards, with the same calls on a server that has one. */
+/** Requests that concern several shards but link no jobs between them, with the same calls on a server that has one. */
 export function everyRow(pair: () => OneAndFour): void {
   test("the queues of these tests are in several shards", () => {
     expect(new Set(queues.map((queue) => shardOfQueue(Buffer.from(queue), 4))).size).toBeGreaterThan(2);
@@ -126,91 +126,6 @@ export function everyRow(pair: () => OneAndFour): void {
     });
   });
 
-  describe("relations between shards", () => {
-    test("a chain goes through queues of several shards, with a result from step to step", async () => {
-      await pair().same(async ({ rest }) => {
-        const steps = queues.map((queue) => ({ queue: `step-${queue}`, payload: { queue } }));
-        const { json } = await rest.post("enqueue", { queue: steps[0].queue, chain: { steps, on_exit: steps[1] } });
-        const payloads: unknown[] = [];
-        for (const { queue } of [...steps, steps[1]]) {
-          const job = await rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: hour });
-          payloads.push(job.json.payload);
-          await rest.post(`ack/${job.json.job_id}`, { result: { from: queue } });
-        }
-        const { chain_id: id } = await rest.job(json.job_id);
-        await expect.poll(async () => (await rest.get(`chains/${id}`)).json.on_exit?.job_id).toMatch(/^job_/);
-        const listed = (await rest.get("chains?limit=1")).json.chains;
-        return [payloads, (await rest.get(`chains/${id}`)).json, listed];
-      });
-    });
-
-    test("a batch ends when its jobs in all shards have ended", async () => {
-      await pair().same(async ({ rest }) => {
-        const names = queues.map((queue) => `batch-${queue}`);
-        const open = await rest.post("batch", { callback_queue: "batch-done" });
-        for (const queue of names) await rest.add(queue, { batch_id: open.json.batch_id });
-        const seen = [(await rest.get(`batches/${open.json.batch_id}`)).json];
-        await rest.post(`batch/${open.json.batch_id}/seal`);
-        const whole = { jobs: names.map((queue) => ({ queue })), batch: { callback_queue: "batch-done" } };
-        const { json } = await rest.post("enqueue/batch", whole);
-        for (let left = 2 * names.length; left > 0; left--) {
-          const { job_id } = (await rest.post("fetch", { queues: names, worker_id: "w", hostname: "h", timeout: hour }))
-            .json;
-          await rest.post(`ack/${job_id}`);
-        }
-        for (let callbacks = 2; callbacks > 0; callbacks--) await rest.take("batch-done", hour);
-        for (const id of [open.json.batch_id, json.batch_id]) {
-          await expect.poll(async () => (await rest.get(`batches/${id}`)).json.callback_job_id).toMatch(/^job_/);
-          seen.push((await rest.get(`batches/${id}`)).json);
-        }
-        return seen;
-      });
-    });
-
-    test("a job waits for jobs of other shards", async () => {
-      await pair().same(async ({ rest }) => {
-        const first = await rest.add("before-alpha");
-        const second = await rest.add("before-beta");
-        const last = await rest.add("after", { depends_on: [first, second] });
-        const before = (await rest.get(`jobs/${last}/dependencies`)).json;
-        for (const queue of ["before-alpha", "before-beta"])
-          await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
-        expect((await rest.take("after", hour)).job_id).toBe(last);
-        return [before, (await rest.get(`jobs/${last}/dependencies`)).json];
-      });
-    });
-  });
-
-  test("jobs, schedules and steps go to queues of other shards", async () => {
-    await pair().same(async ({ rest }) => {
-      const seen: unknown[] = [];
-      const live = await rest.add("from-alpha", { payload: { n: 1 } });
-      const dead = await rest.add("from-beta", { max_retries: 0 });
-      await rest.post(`fail/${(await rest.take("from-beta", hour)).job_id}`, { error: "no" });
-      for (const id of [live, dead])
-        for (const queue of queues) {
-          expect((await rest.post(`jobs/${id}/move`, { queue: `to-${queue}` })).status).toBe(200);
-          seen.push(await rest.job(id));
-        }
-      expect((await rest.post(`jobs/${dead}/retry`)).status).toBe(200);
-      for (let left = 2; left > 0; left--) seen.push((await rest.take("to-zeta", hour)).payload);
-      for (const queue of queues) {
-        const { status } = await rest.call("PUT", "schedules/wandering", {
-          cron: "@every 1h",
-          job: { queue: `to-${queue}` },
-        });
-        expect(status).toBeLessThan(300);
-        seen.push((await rest.get("schedules")).json);
-      }
-      expect((await rest.post("schedules/wandering/run")).status).toBe(201);
-      const parent = await rest.take("to-zeta", hour);
-      const jobs = queues.map((queue) => ({ queue: `step-to-${queue}`, payload: { queue } }));
-      const { json } = await rest.post(`jobs/${parent.job_id}/step`, { fence: parent.fence, jobs });
-      for (const [n, { queue }] of jobs.entries()) expect((await rest.take(queue, hour)).job_id).toBe(json.job_ids[n]);
-      return [seen, json, (await rest.get(`jobs/${parent.job_id}/children`)).json.total];
-    });
-  });
-
   test("searches and lists are in one order, page by page", async () => {
     await pair().same(async ({ rest }) => {
       const added: { id: string; isHigh: boolean }[] = [];
@@ -306,7 +221,7 @@ export function everyRow(pair: () => OneAndFour): void {
   });
 
   test("events of all shards reach a webhook once, and a reader that continues page by page", async () => {
-    await pair().same(async ({ rest }) => {
+    await pair().same(async ({ rest, idle }) => {
       const receiver = await new Receiver().start();
       const names = queues.map((queue) => `told-${queue}`);
       const { id } = (await rest.post("webhooks", { url: receiver.url, enabled: true, events: ["completed"] })).json;
@@ -315,6 +230,7 @@ export function everyRow(pair: () => OneAndFour): void {
         await rest.add(queue);
         await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
       }
+      await idle();
       const told = await receiver.until((all) => all.length >= names.length);
       await expect
         .poll(async () => (await rest.get("webhooks")).json.find((hook: { id: string }) => hook.id === id).delivered)

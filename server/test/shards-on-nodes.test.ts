@@ -1,24 +1,33 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shardOfQueue } from "@corvo/protocol";
+import { shardOfQueue, systemClock } from "@corvo/protocol";
 import { beforeAll, expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
+import { proving } from "../../tools/scale.js";
 import { restoreDirectory } from "../src/index.js";
 import { Reader } from "./event-reader.js";
-import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { runningClock } from "./running-clock.js";
 import { keyRows } from "./shard-key-rows.js";
 import { linkRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues } from "./shard-rows.js";
 
-const flags = { "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" };
+/** Only the proof searches, and compares the nodes with a single server in real time. */
+const flags = {
+  "idle-fetch-sleep": "20ms",
+  "stream-max-fps": "0",
+  "webhook-allow-private": "true",
+  "read-view": String(proving),
+};
+const clock = proving ? systemClock : runningClock(2);
 
 async function node(name: string, member?: TestServer): Promise<TestServer> {
   const bind = `127.0.0.1:${await freePort(4)}`;
   const own = { "raft-shards": "4", "node-id": name, "raft-bind": bind, ...(member && { join: member.url }) };
-  return serve({ ...flags, ...own });
+  return serve({ ...flags, ...own }, undefined, { clock });
 }
 
 /** How many shards each of these nodes leads. */
@@ -44,10 +53,10 @@ beforeAll(async () => {
   const first = await node("a");
   for (const queue of queues) early.push(await first.rest.add(`early-${queue}`));
   nodes = [first, await node("b", first), await node("c", first)];
-  pair = await oneAndFour(flags, async () => nodes[0]);
-}, 180_000);
+  if (proving) pair = await oneAndFour(flags, serveInRealTime, nodes[0]);
+});
 
-test("the nodes share the leadership, and each answers for all shards", { timeout: 120_000 }, async () => {
+test("the nodes share the leadership, and each answers for all shards", async () => {
   // Nothing moves after this while the load is small. The node that answers calls leads only the first shard.
   await expect.poll(async () => (await led(nodes)).sort().join(), { timeout: 90_000 }).toBe("1,1,2");
   await expect.poll(async () => (await leaders()).lastIndexOf((await leaders())[0])).toBe(0);
@@ -66,12 +75,9 @@ test("the nodes share the leadership, and each answers for all shards", { timeou
     }
 });
 
-everyRow(() => pair);
-moreRows(() => pair);
-linkRows(() => pair);
-keyRows(() => pair);
+if (proving) for (const rows of [everyRow, moreRows, linkRows, keyRows]) rows(() => pair);
 
-test("requests that are repeated after their jobs have moved get their first responses", async () => {
+test.runIf(proving)("requests that are repeated after their jobs have moved get their first responses", async () => {
   await pair.same(async ({ rest, rpc }) => {
     const [from, between, to] = inEachShard("repeated");
     const ids = [await rest.add(from), await rest.add(from), await rest.add(from)];
@@ -96,18 +102,21 @@ test("requests that are repeated after their jobs have moved get their first res
   });
 });
 
-test("a fetch that several shards wake at once takes one job, and costs the others no attempt", async () => {
-  await pair.same(async ({ rest }) => {
-    const names = inEachShard("at-once");
-    const fetch = () => rest.post("fetch", { queues: names, timeout: hour });
-    const waiting = fetch();
-    await expect.poll(async () => (await rest.get("metrics")).text).toContain("corvo_fetch_waiters 1");
-    await rest.post("enqueue/batch", { jobs: names.map((queue) => ({ queue })) });
-    const got = [await waiting, await fetch(), await fetch(), await fetch()].map(({ json }) => json);
-    expect(got.map(({ queue }) => queue).sort()).toEqual(names.toSorted());
-    expect(got.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1]);
-  });
-});
+test.runIf(proving)(
+  "a fetch that several shards wake at once takes one job, and costs the others no attempt",
+  async () => {
+    await pair.same(async ({ rest }) => {
+      const names = inEachShard("at-once");
+      const fetch = () => rest.post("fetch", { queues: names, timeout: hour });
+      const waiting = fetch();
+      await expect.poll(async () => (await rest.get("metrics")).text).toContain("corvo_fetch_waiters 1");
+      await rest.post("enqueue/batch", { jobs: names.map((queue) => ({ queue })) });
+      const got = [await waiting, await fetch(), await fetch(), await fetch()].map(({ json }) => json);
+      expect(got.map(({ queue }) => queue).sort()).toEqual(names.toSorted());
+      expect(got.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1]);
+    });
+  },
+);
 
 test("the leader of each shard runs its schedules", async () => {
   const { rest } = nodes[0];
@@ -119,7 +128,7 @@ test("the leader of each shard runs its schedules", async () => {
   }
 });
 
-test("a budget of a queue stops that queue alone", async () => {
+test.runIf(proving)("a budget of a queue stops that queue alone", async () => {
   await pair.same(async ({ rest }) => {
     const [, limited, free] = inEachShard("spending");
     await rest.post("budgets", { scope: "queue", target: limited, daily_usd: 1, on_exceed: "reject" });
@@ -134,7 +143,7 @@ test("a budget of a queue stops that queue alone", async () => {
   });
 });
 
-test("a backup from a follower has all shards, and a chain goes on after its restore", async () => {
+test.runIf(proving)("a backup from a follower has all shards, and a chain goes on after its restore", async () => {
   const steps = inEachShard("saved").map((queue) => ({ queue }));
   await nodes[0].rest.add(steps[0].queue, { chain: { steps } });
   await nodes[0].rest.post(`ack/${(await nodes[0].rest.take(steps[0].queue, hour)).job_id}`);
@@ -150,7 +159,7 @@ test("a backup from a follower has all shards, and a chain goes on after its res
   await stop();
 });
 
-test("two busy shards of one node get different leaders, and no call fails meanwhile", async () => {
+test.runIf(proving)("two busy shards of one node get different leaders, and no call fails meanwhile", async () => {
   const before = await leaders();
   const busy = [1, 2, 3].filter((shard) => before.filter((leader) => leader === before[shard]).length > 1);
   expect(busy).toHaveLength(2);

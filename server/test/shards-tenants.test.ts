@@ -2,11 +2,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shardOfQueue } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { proving } from "../../tools/scale.js";
 import { examineBackupFile } from "../src/index.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { serve, temporaryDirectory } from "./harness.js";
 
-const auth = new AuthServer({ "raft-shards": "2" });
+const flags = { "raft-shards": "2", "read-view": "false" };
+const auth = new AuthServer(flags);
 const { call, newKey } = auth;
 
 /** A name for each shard. `namespace`: with `::`. */
@@ -90,8 +92,8 @@ test("a namespace has a mebibyte of policies, also if it sets them all at once",
   expect(answers.filter((text) => text.includes("a namespace can have 1 MiB"))).toHaveLength(5);
 });
 
-test("chains and moves do not go to a shard whose memory is full", async () => {
-  const { rest } = await serve({ "raft-shards": "2", "max-memory": "64MiB" });
+test.runIf(proving)("chains and moves do not go to a shard whose memory is full", async () => {
+  const { rest } = await serve({ ...flags, "max-memory": "64MiB" });
   const [from, to] = inEachShard("memory-");
   const id = await rest.add(from);
   const payload = "x".repeat(250_000);
@@ -147,8 +149,8 @@ test("a step meets the batches and idempotency keys of a key with a queue scope 
   expect(await add(other, "both", scoped)).toBe(holder);
 });
 
-test("the child of a step in another shard is acknowledged in a frame", async () => {
-  const { rest, rpc } = await serve({ "raft-shards": "2" });
+test.runIf(proving)("the child of a step in another shard is acknowledged in a frame", async () => {
+  const { rest, rpc } = await serve(flags);
   const [parents, children] = inEachShard("q");
   await rest.add(parents);
   const step = await rpc.worker.step({ jobId: String((await rest.take(parents)).job_id), jobs: [{ queue: children }] });
@@ -203,55 +205,64 @@ test("a key with a queue scope waits for the jobs of all shards that it can see,
   }
 });
 
-test("a key with a queue scope waits for a job that has left its shard, if it can see the new queue", async () => {
-  const scoped = as(await newKey({ name: "follows", role: "worker", queue_scope: "f-*" }));
-  const [own, seen] = inEachShard("f-");
-  const complete = async (queue: string) => {
-    const { json } = await call("POST", "/fetch", { queues: [queue], worker_id: "w", timeout: 3600 }, admin);
-    expect((await call("POST", `/ack/${json.job_id}`, {}, admin)).status).toBe(200);
-  };
-  for (const queue of [seen, inEachShard("unseen")[1]]) {
-    const id = (await call("POST", "/enqueue", { queue: own }, admin)).json.job_id;
-    await call("POST", `/jobs/${id}/move`, { queue }, admin);
-    const wait = () => call("POST", "/enqueue", { queue: own, depends_on: [id] }, scoped);
-    const whileLive = await wait();
-    await complete(queue);
-    for (const { json, status } of [whileLive, await wait()]) {
-      expect([status, json.error]).toEqual(queue === seen ? [201, undefined] : [404, `job "${id}" not found`]);
-      if (status === 201) await complete(own);
+test.runIf(proving)(
+  "a key with a queue scope waits for a job that has left its shard, if it can see the new queue",
+  async () => {
+    const scoped = as(await newKey({ name: "follows", role: "worker", queue_scope: "f-*" }));
+    const [own, seen] = inEachShard("f-");
+    const complete = async (queue: string) => {
+      const { json } = await call("POST", "/fetch", { queues: [queue], worker_id: "w", timeout: 3600 }, admin);
+      expect((await call("POST", `/ack/${json.job_id}`, {}, admin)).status).toBe(200);
+    };
+    for (const queue of [seen, inEachShard("unseen")[1]]) {
+      const id = (await call("POST", "/enqueue", { queue: own }, admin)).json.job_id;
+      await call("POST", `/jobs/${id}/move`, { queue }, admin);
+      const wait = () => call("POST", "/enqueue", { queue: own, depends_on: [id] }, scoped);
+      const whileLive = await wait();
+      await complete(queue);
+      for (const { json, status } of [whileLive, await wait()]) {
+        expect([status, json.error]).toEqual(queue === seen ? [201, undefined] : [404, `job "${id}" not found`]);
+        if (status === 201) await complete(own);
+      }
     }
-  }
-});
+  },
+);
 
-test("a repeated step of a job that has moved gets its first response after its batch was sealed", async () => {
-  const { rest, rpc } = await serve({ "raft-shards": "2" });
-  const [first, second] = inEachShard("q");
-  const batchId = (await rest.post("batch", { callback_queue: second })).json.batch_id;
-  const jobId = await rest.add(first);
-  await rest.post(`jobs/${jobId}/move`, { queue: second });
-  await rest.take(second);
-  const step = async () =>
-    (await rpc.worker.step({ jobId, requestId: "r", jobs: [{ queue: second, batchId }] })).jobIds;
-  const ids = await step();
-  await rest.post(`batch/${batchId}/seal`);
-  expect(await step()).toEqual(ids);
-});
+test.runIf(proving)(
+  "a repeated step of a job that has moved gets its first response after its batch was sealed",
+  async () => {
+    const { rest, rpc } = await serve(flags);
+    const [first, second] = inEachShard("q");
+    const batchId = (await rest.post("batch", { callback_queue: second })).json.batch_id;
+    const jobId = await rest.add(first);
+    await rest.post(`jobs/${jobId}/move`, { queue: second });
+    await rest.take(second);
+    const step = async () =>
+      (await rpc.worker.step({ jobId, requestId: "r", jobs: [{ queue: second, batchId }] })).jobIds;
+    const ids = await step();
+    await rest.post(`batch/${batchId}/seal`);
+    expect(await step()).toEqual(ids);
+  },
+);
 
-test("the request ID of a step in another shard does not let a step skip the checks of its jobs", async () => {
-  const { rest, rpc } = await serve({ "raft-shards": "2", "max-memory": "64MiB" });
-  const [from, to] = inEachShard("skips-");
-  const step = async (queue: string, jobs: object[]) => {
-    await rest.add(queue);
-    return rpc.worker.step({ jobId: String((await rest.take(queue)).job_id), requestId: "same", jobs });
-  };
-  await step(to, []);
-  const payload = "x".repeat(250_000);
-  while ((await rest.post("enqueue", { queue: to, payload })).status === 201);
-  await expect(step(from, [{ queue: to, payloadJson: JSON.stringify(payload) }])).rejects.toThrow("memory");
-});
+test.runIf(proving)(
+  "the request ID of a step in another shard does not let a step skip the checks of its jobs",
+  async () => {
+    const { rest, rpc } = await serve({ ...flags, "max-memory": "64MiB" });
+    const [from, to] = inEachShard("skips-");
+    const step = async (queue: string, jobs: object[]) => {
+      await rest.add(queue);
+      return rpc.worker.step({ jobId: String((await rest.take(queue)).job_id), requestId: "same", jobs });
+    };
+    await step(to, []);
+    const payload = "x".repeat(250_000);
+    while ((await rest.post("enqueue", { queue: to, payload })).status === 201);
+    await expect(step(from, [{ queue: to, payloadJson: JSON.stringify(payload) }])).rejects.toThrow("memory");
+  },
+);
 
-test("a move gives a namespace no more queues in another shard than it may have", async () => {
-  const { rest, rpc } = await serve({ "raft-shards": "2" });
+test.runIf(proving)("a move gives a namespace no more queues in another shard than it may have", async () => {
+  const { rest, rpc } = await serve(flags);
   const names = Array.from({ length: 21_000 }, (_, i) => `many::q${i}`);
   const [[from], full] = [0, 1].map((shard) => names.filter((name) => shardOfQueue(Buffer.from(name), 2) === shard));
   await rpc.worker.enqueueBatch({ jobs: full.slice(0, 10_000).map((queue) => ({ queue })) });

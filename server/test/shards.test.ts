@@ -1,32 +1,28 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/index.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
-import { keyRows } from "./shard-key-rows.js";
-import { leaseRows } from "./shard-lease-rows.js";
-import { linkRows, move, work } from "./shard-link-rows.js";
-import { inEachShard, moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 
-/** The same calls on servers with one and with four shards. */
+/** The same calls on servers with one and with four shards. Links between shards are in `shard-links.proof.test.ts`. */
+
+/** A restore or recovery writes a log of the default size for each shard, so these tests use few. */
+const restoredShards = scaled(2, 4);
+const withoutSearch = { "read-view": "false" };
 
 let pair: OneAndFour;
 beforeAll(async () => {
-  pair = await oneAndFour({ "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" });
+  pair = await oneAndFour({ "stream-max-fps": "0", "webhook-allow-private": "true" });
 });
 
 everyRow(() => pair);
-moreRows(() => pair);
-linkRows(() => pair);
-keyRows(() => pair);
-leaseRows(() => pair);
 
 test("a bulk operation skips a job that has died again since its preview", async () => {
-  await pair.same(async ({ rest }) => {
+  await pair.same(async ({ rest, clock }) => {
     const die = async (queue: string) => rest.post(`fail/${(await rest.take(queue, hour)).job_id}`, { error: "no" });
     const names = queues.slice(0, 3).map((queue) => `died-${queue}`);
     const ids: string[] = [];
@@ -37,7 +33,7 @@ test("a bulk operation skips a job that has died again since its preview", async
     await searchable(rest);
     const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter: { queue_prefix: "died-" } }))
       .json;
-    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
+    clock.advance(1);
     await rest.post(`jobs/${ids[1]}/retry`);
     await die(names[1]);
     const { json } = await rest.post("jobs/bulk", { action: "delete", token, unchanged: true });
@@ -48,16 +44,21 @@ test("a bulk operation skips a job that has died again since its preview", async
 
 /** Adds each job in a millisecond of its own, because jobs of different shards have no order within one. */
 class OneByOne extends AdminRest {
+  constructor(private readonly server: TestServer) {
+    super(server.port, "secret");
+  }
+
   override async add(queue: string, more?: Record<string, unknown>): Promise<string> {
-    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
+    this.server.clock.advance(1);
     return super.add(queue, more);
   }
 }
 
 test("everything that a server has, and every list of it", async () => {
   const guarded = await oneAndFour({ "admin-password": "secret" });
-  await guarded.same(async ({ port }) => {
-    const rest = new OneByOne(port, "secret");
+  onTestFinished(async () => void (await Promise.all([guarded.one.stop(), guarded.four.stop()])));
+  await guarded.same(async (server) => {
+    const rest = new OneByOne(server);
     const { jobs } = await fillEverything(rest);
     await searchable(rest);
     const all = await readEverything(rest, jobs);
@@ -66,48 +67,25 @@ test("everything that a server has, and every list of it", async () => {
   });
 });
 
-test("a batch waits for a member of another namespace that is moved and goes on as a chain", async () => {
-  const guarded = await oneAndFour({ "admin-password": "secret" });
-  await guarded.same(async ({ port }) => {
-    const rest = new AdminRest(port, "secret");
-    const names = inEachShard("acme::mixed");
-    const callback_queue = inEachShard("mixed-done")[1];
-    const jobs = [{ queue: names[1], chain: { steps: [{ queue: names[1] }, { queue: names[0] }] } }];
-    const { batch_id, job_ids } = (await rest.post("enqueue/batch", { jobs, batch: { callback_queue } })).json;
-    const batch = async () => (await rest.get(`batches/${batch_id}`)).json;
-    for (const shard of [2, 3, 1, 3]) {
-      await move(rest, job_ids[0], names[shard]);
-      expect(await batch()).toMatchObject({ state: "running", total: 1, pending: 1 });
-    }
-    await work(rest, names[3]);
-    const { job_id } = await rest.take(names[0], hour);
-    expect(await batch()).toMatchObject({ state: "running" });
-    await rest.post(`ack/${job_id}`);
-    await work(rest, callback_queue);
-    const ended = await batch();
-    expect(ended).toMatchObject({ state: "completed", total: 1, succeeded: 1 });
-    rest.close();
-    return ended;
-  });
-});
-
 test("a directory keeps its number of shards, its jobs and their IDs", async () => {
   const dir = temporaryDirectory();
-  const first = await serve({ "raft-shards": "3" }, dir);
+  const first = await serve({ ...withoutSearch, "raft-shards": "3" }, dir);
   const ids = await Promise.all(queues.map((queue) => first.rest.add(queue)));
   expect(new Set(ids).size).toBe(ids.length);
   await first.stop();
-  await expect(serve({}, dir)).rejects.toThrow("the data have 3 shards, not 1; use --raft-shards 3");
-  const second: TestServer = await serve({ "raft-shards": "3" }, dir);
+  await expect(serve(withoutSearch, dir)).rejects.toThrow("the data have 3 shards, not 1; use --raft-shards 3");
+  const second: TestServer = await serve({ ...withoutSearch, "raft-shards": "3" }, dir);
   for (const [i, id] of ids.entries()) expect((await second.rest.job(id)).queue).toBe(queues[i]);
   await second.stop();
   const single = temporaryDirectory();
-  await (await serve({}, single)).stop();
-  await expect(serve({ "raft-shards": "2" }, single)).rejects.toThrow("the data have one shard, not 2");
+  await (await serve(withoutSearch, single)).stop();
+  await expect(serve({ ...withoutSearch, "raft-shards": "2" }, single)).rejects.toThrow(
+    "the data have one shard, not 2",
+  );
 });
 
 test.each(["1", "4"])("pages of events miss none after a restart, and come to an end (%s shards)", async (shards) => {
-  const [flags, dir] = [{ "raft-shards": shards }, temporaryDirectory()];
+  const [flags, dir] = [{ ...withoutSearch, "raft-shards": shards }, temporaryDirectory()];
   const seen = new Set<string>();
   let after = 0;
   const page = async ({ rest }: TestServer, limit: number): Promise<boolean> => {
@@ -130,7 +108,7 @@ test.each(["1", "4"])("pages of events miss none after a restart, and come to an
 
 test("the data of a stopped node with several shards become a cluster of their own", async () => {
   const dir = temporaryDirectory();
-  const flags = { "raft-shards": "4" };
+  const flags = { ...withoutSearch, "raft-shards": String(restoredShards) };
   const former = await serve(flags, dir);
   const ids = await Promise.all(queues.map((queue) => former.rest.add(queue)));
   expect((await former.rest.post(`ack/${(await former.rest.take(queues[0], hour)).job_id}`)).status).toBe(200);
@@ -148,7 +126,7 @@ test("the data of a stopped node with several shards become a cluster of their o
 });
 
 test("a backup of all shards is restored with its chains, offline and over HTTP", async () => {
-  const flags = { "raft-shards": "3" };
+  const flags = { ...withoutSearch, "raft-shards": String(restoredShards) };
   const from = await serve(flags);
   const steps = queues.map((queue) => ({ queue: `saved-${queue}`, payload: { queue } }));
   await from.rest.post("enqueue", { ...steps[0], chain: { steps } });
@@ -187,22 +165,27 @@ test("a backup of all shards is restored with its chains, offline and over HTTP"
     }
     await server.stop();
   }
-  const single = await serve();
+  const single = await serve(withoutSearch);
   const refused = await single.rest.post("admin/restore", bytes);
-  expect([refused.status, refused.json.error]).toEqual([501, expect.stringContaining("the backup has 3 shards")]);
+  expect([refused.status, refused.json.error]).toEqual([
+    501,
+    expect.stringContaining(`the backup has ${restoredShards} shards`),
+  ]);
   await single.stop();
   const firstPartBytes = Number(/CORVOPARTS (\d+)/.exec(bytes.toString("latin1"))![1]);
   for (const end of [firstPartBytes, -5]) {
     writeFileSync(file, bytes.subarray(0, end));
-    await expect(examineBackupFile(file)).rejects.toThrow("its 3 shards are incomplete");
-    await expect(restoreDirectory(file, join(dir, "cut"), { shards: 3 })).rejects.toThrow("are incomplete");
+    await expect(examineBackupFile(file)).rejects.toThrow(`its ${restoredShards} shards are incomplete`);
+    await expect(restoreDirectory(file, join(dir, "cut"), { shards: restoredShards })).rejects.toThrow(
+      "are incomplete",
+    );
   }
 });
 
 test("a backup of one shard is divided among several, with everything and all IDs", async () => {
   const flags = { "admin-password": "secret" };
   const from = await serve(flags);
-  const rest = new OneByOne(from.port, "secret");
+  const rest = new OneByOne(from);
   const { jobs } = await fillEverything(rest);
   const keyed = await rest.add("keyed", { idempotency_key: "kept" });
   await rest.post("budgets", { scope: "tag", target: "team=b", daily_usd: 1 });
@@ -215,8 +198,8 @@ test("a backup of one shard is divided among several, with everything and all ID
   await from.stop();
   const dir = temporaryDirectory();
   writeFileSync(join(dir, "one.backup"), bytes);
-  await restoreDirectory(join(dir, "one.backup"), join(dir, "data"), { shards: 4 });
-  const to = await serve({ ...flags, "raft-shards": "4" }, join(dir, "data"));
+  await restoreDirectory(join(dir, "one.backup"), join(dir, "data"), { shards: restoredShards });
+  const to = await serve({ ...flags, "raft-shards": String(restoredShards) }, join(dir, "data"));
   const divided = new AdminRest(to.port, "secret");
   await searchable(divided);
   expect(steady(await readEverything(divided, jobs))).toEqual(before);

@@ -29,6 +29,12 @@ export function sleep(clock: Pick<Clock, "after">, delayMs: number, signal?: Abo
   });
 }
 
+/** Resolves after `delayMs`, or rejects with the signal's reason as soon as `signal` is aborted. */
+export async function sleepOrAbort(clock: Pick<Clock, "after">, delayMs: number, signal: AbortSignal): Promise<void> {
+  await sleep(clock, delayMs, signal);
+  signal.throwIfAborted();
+}
+
 /** Calls `run` every `intervalMs`, like `setInterval`, until the returned function is called. */
 export function repeat(
   clock: Pick<Clock, "after">,

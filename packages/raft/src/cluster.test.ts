@@ -5,7 +5,7 @@ import { ConfChangeType } from "./index.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 const ids = [1, 2, 3];
 const propose = (machine: Machine, ...values: string[]) => {

@@ -19,7 +19,7 @@ import type { WasmRaftCore } from "./core.js";
 let module: WebAssembly.Module;
 beforeAll(async () => {
   module = await coreModule();
-}, 120_000);
+});
 
 const net = (ids: number[], over = {}) => new CoreNet(module, ids, over);
 const bytes = (text: string) => new TextEncoder().encode(text);

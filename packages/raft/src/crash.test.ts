@@ -99,4 +99,4 @@ test("a power cut at every wait for the disk loses nothing that was delivered", 
     if (!done) for (const reaching of [1, 2, 99]) await crashAt(waits, reaching);
   }
   expect(waits).toBeGreaterThan(20);
-}, 3_600_000);
+});

@@ -11,7 +11,7 @@ import { decodeFrame, encodeFrame, type Frame, withSnapshot } from "./message.js
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 /** Default: an append message of member 2 in term 2. `after`, `afterTerm`: the entry before its first, or the last one of a candidate. */
 interface Sent {

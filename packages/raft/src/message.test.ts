@@ -1,11 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { scaled, seedOr } from "../../../tools/scale.js";
 import { message, type Part } from "../test/support/message.js";
 import { confOf, MessageType } from "./contract.js";
 import { Cursor, decodeConf, encodeConf } from "./layout.js";
 import { decodeFrame, encodeFrame, keptEntries, MalformedFrame, snapshotIndexOf, withSnapshot } from "./message.js";
 import { PayloadCache } from "./payloads.js";
 
+const seed = seedOr(1);
 const parts = fc.array(
   fc.record({
     index: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
@@ -33,6 +35,7 @@ describe("frames", () => {
         expect(frame.payloads).toEqual(kept(all).map(({ index, term, data }) => ({ index, term, data })));
         expect(keptEntries(original).map(({ size }) => size)).toEqual(kept(all).map(({ data }) => data.length));
       }),
+      { seed },
     );
   });
 
@@ -48,7 +51,7 @@ describe("frames", () => {
         expect(() => decodeFrame(Uint8Array.from([...frame, 0]))).toThrow(MalformedFrame);
         expect(() => decodeFrame(Uint8Array.from([2, ...frame.subarray(1)]))).toThrow("version 2, expected 1");
       }),
-      { numRuns: 30 },
+      { seed, numRuns: scaled(10, 100) },
     );
   });
 
@@ -61,7 +64,7 @@ describe("frames", () => {
           expect(error).toBeInstanceOf(MalformedFrame);
         }
       }),
-      { numRuns: 2000 },
+      { seed, numRuns: scaled(500, 20_000) },
     );
   });
 
@@ -85,6 +88,7 @@ describe("membership as bytes", () => {
           expect(decodeConf(encodeConf(conf))).toEqual(conf);
         },
       ),
+      { seed },
     );
   });
   test("another version or more bytes are refused", () => {

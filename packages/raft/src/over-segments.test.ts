@@ -27,7 +27,7 @@ const values = Array.from({ length: rounds * 6 }, (_, i) => `${i}:`.padEnd(1500,
 let core: WebAssembly.Module;
 beforeAll(async () => {
   core = await coreModule();
-}, 120_000);
+});
 
 /** Survives a power cut, in addition to the disk: the snapshots and the acknowledged entries. */
 interface Host {
@@ -130,7 +130,7 @@ test("a power cut at every change of the disk loses nothing acknowledged", async
     expect(host.state.at(-1), where).toBe("after");
     await close();
   }
-}, 120_000);
+});
 
 test("an unreadable disk at the start and a failed sync later are said, not survived", async () => {
   const disk = new SimulatedDisk({ random: () => 1 });

@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import { ManualClock } from "@corvo/protocol";
+import { expect, test, vi } from "vitest";
 import { FakeClock } from "./fake-clock.js";
 import { Ticker } from "./ticker.js";
 
@@ -55,10 +56,14 @@ test("a deadline in the past ticks at once; after stop nothing ticks", () => {
 });
 
 test("a deadline beyond what a timer can hold is aimed at again and again", () => {
-  const { clock, ticks, ticker } = room();
-  ticker.setDeadline(1_000_000 + 5_000_000_000);
-  clock.advance(4_999_999_999);
+  const clock = new ManualClock(0);
+  const timers = vi.spyOn(clock, "after");
+  const ticks: number[] = [];
+  new Ticker(clock, () => ticks.push(clock.nowMs())).setDeadline(5_000_000_000);
+  clock.jump(4_999_990_000);
+  clock.advance(9999);
   expect(ticks).toEqual([]);
   clock.advance(1);
   expect(ticks).toEqual([5_000_000_000]);
+  expect(Math.max(...timers.mock.calls.map(([delayMs]) => delayMs))).toBeLessThan(2 ** 31);
 });

@@ -1,6 +1,7 @@
 import http from "node:http";
 import https from "node:https";
 import { json } from "node:stream/consumers";
+import { repeat } from "@corvo/protocol";
 import type { Member } from "@corvo/replica";
 import { addressOfShard } from "../shards/directory.js";
 import type { ServerOptions } from "../startup/options.js";
@@ -24,12 +25,12 @@ export interface AddressesOptions {
  */
 export class Addresses {
   private readonly moved = new Map<number, { from: string; to: string }>();
-  private readonly timer: NodeJS.Timeout;
+  readonly stop: () => void;
 
   constructor(private readonly given: AddressesOptions) {
-    this.timer = setInterval(() => {
+    this.stop = repeat(given.options.clock, askMs, () => {
       if (!given.hasLeader()) for (const url of given.options.cluster.join) void this.ask(url);
-    }, askMs);
+    });
   }
 
   of({ id, peerAddress }: Member): string {
@@ -43,10 +44,6 @@ export class Addresses {
     if (member === undefined || this.of(member) === address) return;
     this.moved.set(id, { from: member.peerAddress, to: address });
     setImmediate(this.given.changed); // the connection that brought it is just being opened
-  }
-
-  stop(): void {
-    clearInterval(this.timer);
   }
 
   private async ask(url: string): Promise<void> {

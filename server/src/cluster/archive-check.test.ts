@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
 import { ArchiveCheck } from "./archive-check.js";
 
@@ -7,11 +7,15 @@ test("dropped segments are missed only by a state that has heard of the leader",
   const raft = { leaderId: 1, term: 3, appliedIndex: 5, commitIndex: 5 };
   const archive = { recordsIn: () => 0, hold: () => () => {}, async *records() {} };
   const damaged = vi.fn();
-  const given = [archive, { replica: { engine }, raft }, damaged] as unknown;
+  const clock = new ManualClock();
+  const given = [archive, { replica: { engine }, raft }, damaged, clock] as unknown;
   const check = new ArchiveCheck(...(given as ConstructorParameters<typeof ArchiveCheck>));
-  await delay(10);
+  clock.advance(100);
+  await clock.whenTimerIsSet(100);
   expect(damaged).not.toHaveBeenCalled();
   engine.appliedTerm = 3;
-  await expect.poll(() => damaged).toHaveBeenCalledOnce();
+  clock.advance(100);
+  await clock.whenTimerIsSet(2000);
+  expect(damaged).toHaveBeenCalledOnce();
   check.stop();
 });

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { Reads } from "@corvo/engine";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { OpenedReplica } from "@corvo/replica";
 import { ArchiveDamaged, type Storage } from "@corvo/storage";
 
@@ -22,6 +22,7 @@ export class ArchiveCheck {
     private readonly archive: Archive,
     private readonly opened: Pick<OpenedReplica, "replica" | "raft">,
     private readonly onDamage: (cause: Error) => void,
+    private readonly clock: Clock,
   ) {
     void this.run();
   }
@@ -34,10 +35,10 @@ export class ArchiveCheck {
     const { signal } = this.ended;
     try {
       for (let waitMs = firstMs; ; waitMs = periodMs) {
-        while (!this.isLevel) await delay(pauseMs, undefined, { signal, ref: false });
+        while (!this.isLevel) await sleepOrAbort(this.clock, pauseMs, signal);
         const lost = lostJobs(this.opened.replica.engine, this.archive); // at once: they would not be found
         if (lost !== undefined) this.onDamage(lost);
-        await delay(waitMs, undefined, { signal, ref: false });
+        await sleepOrAbort(this.clock, waitMs, signal);
         await this.readAll(signal).catch((cause) => {
           if (!(cause instanceof ArchiveDamaged)) throw cause; // the archive has reported it
         });
@@ -66,7 +67,7 @@ export class ArchiveCheck {
         bytes += record.bytes.length;
         if (bytes < (bytesPerSecond * pauseMs) / 1000) continue;
         bytes = 0;
-        await delay(pauseMs, undefined, { signal, ref: false });
+        await sleepOrAbort(this.clock, pauseMs, signal);
       }
     } finally {
       release();

@@ -1,3 +1,4 @@
+import type { Clock } from "@corvo/protocol";
 import type { PeerHttp } from "./peer-http.js";
 
 /** Where to reach a member. */
@@ -10,6 +11,7 @@ export interface Leader {
 
 /** What a node knows of its cluster when it decides who serves a request. */
 export interface Cluster {
+  readonly clock: Clock;
   readonly http: PeerHttp;
   /** False: this node is alone and serves every request. A field, because each request reads it. */
   readonly hasPeers: boolean;
@@ -17,7 +19,7 @@ export interface Cluster {
   readonly leads: boolean;
   /** It also executes commands. False while leadership is handed over: calls wait for the next leader. */
   readonly takesWrites: boolean;
-  /** Until this time (`performance.now()`), no other node leads: a majority has confirmed this one shortly before. */
+  /** Until this time (`clock.monotonicMs()`), no other node leads: a majority has confirmed this one shortly before. */
   readonly leadsUntilMs: number;
   /** Undefined: none is known. */
   readonly leader: Leader | undefined;

@@ -1,4 +1,5 @@
 import { PassThrough } from "node:stream";
+import { ManualClock } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
 import { expect, test } from "vitest";
@@ -7,12 +8,13 @@ import { Copies } from "./copies.js";
 import { type PeerHandler, PeerHttp } from "./peer-http.js";
 
 const log = { info() {}, warn() {} } as unknown as Log;
+const clock = new ManualClock();
 const miB = 1024 * 1024;
 const disk = { archive: { bytes: 10 * miB }, freeBytes: async () => 1000 * miB };
 
 test("a member that has taken a copy starts again with it, also if the leader's connection has ended", async () => {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const [leader, member] = [new PeerHttp(links), new PeerHttp(links)]; // the last one serves
+  const [leader, member] = [new PeerHttp(links, clock), new PeerHttp(links, clock)]; // the last one serves
   const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   let ended = Promise.resolve();
   const http = {
@@ -27,7 +29,7 @@ test("a member that has taken a copy starts again with it, also if the leader's 
     await ended;
     return true;
   };
-  const copies = new Copies(http, { takeSnapshot } as unknown as OpenedReplica, log, disk);
+  const copies = new Copies(http, { takeSnapshot } as unknown as OpenedReplica, log, disk, clock);
   const replaced = new Promise<void>((resolve) => copies.accept(() => {}, resolve));
   const head = { ":method": "POST", ":path": "/peer/copy" };
   leader.request(listener.address, head, { endStream: false }).on("error", () => {});
@@ -43,10 +45,16 @@ test("without room on its disk, a member says how much it needs, goes on, and ta
   let free = 100 * miB;
   let asked = 0;
   const takeSnapshot = async (): Promise<boolean> => ++asked > 0;
-  const copies = new Copies(http, { takeSnapshot } as unknown as OpenedReplica, log, {
-    ...disk,
-    freeBytes: async () => free,
-  });
+  const copies = new Copies(
+    http,
+    { takeSnapshot } as unknown as OpenedReplica,
+    log,
+    {
+      ...disk,
+      freeBytes: async () => free,
+    },
+    clock,
+  );
   const replaced = new Promise<void>((resolve) => copies.accept(() => {}, resolve));
   const ask = (): Promise<unknown> =>
     new Promise((resolve) => {

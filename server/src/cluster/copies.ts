@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { pipeline } from "node:stream/promises";
+import type { Clock } from "@corvo/protocol";
 import { decodeConf, type SnapshotWanted } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
@@ -38,6 +39,7 @@ export class Copies {
     private readonly opened: OpenedReplica,
     private readonly log: Log,
     private readonly disk: { archive: Pick<ArchiveStore, "bytes">; freeBytes: () => Promise<number> },
+    private readonly clock: Clock,
   ) {}
 
   /** True: this member is receiving a copy. */
@@ -128,7 +130,7 @@ export class Copies {
   }
 
   private async receive(stream: ServerHttp2Stream, received: () => void): Promise<void> {
-    const startMs = performance.now();
+    const startMs = this.clock.monotonicMs();
     stream.setTimeout(idleMs, () => stream.destroy(new Error(`no progress for ${idleMs / 1000} s`)));
     try {
       let index = 0;
@@ -140,7 +142,7 @@ export class Copies {
       });
       this.log.info(taken ? "took a copy of the leader's state" : "a copy of the state was not needed", {
         index,
-        ms: Math.round(performance.now() - startMs),
+        ms: Math.round(this.clock.monotonicMs() - startMs),
       });
       stream.end(taken ? "yes" : "no");
       if (!stream.destroyed) await once(stream, "close"); // the leader may be gone

@@ -3,10 +3,12 @@ import { TlsLinks } from "@corvo/raft";
 import { expect, it } from "vitest";
 import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../test/clean-up.js";
+import { runningClock } from "../../test/running-clock.js";
 import { openLog } from "../log.js";
 import { answerAsMember, discover, type Place, placesOf } from "./discover.js";
 
 const keys = [randomBytes(32)];
+const clock = runningClock(20);
 const log = openLog("error", "text");
 
 /** Finds free ports, because the nodes must know each other's address before they listen. */
@@ -28,7 +30,7 @@ function start(places: readonly Place[], i: number, options: { name?: string; ke
     if (++rounds > 3) seeRounds("waits");
     return places;
   };
-  const discovery = { name: `node-${i}`, bind: places[i].peerAddress, keys, expect: 3, places: look };
+  const discovery = { name: `node-${i}`, bind: places[i].peerAddress, keys, expect: 3, places: look, clock };
   const found = discover({ ...discovery, ...options }, log, stop.signal);
   found.catch(() => {}); // when it is stopped
   return { found, waits, stop };

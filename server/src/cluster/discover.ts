@@ -1,5 +1,5 @@
 import { lookup } from "node:dns/promises";
-import { setTimeout as delay } from "node:timers/promises";
+import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import type { Log } from "../log.js";
 
@@ -29,6 +29,7 @@ export interface Discovery {
   expect: number;
   /** All places where nodes may run, with that of this node. Called for each attempt. */
   places: () => Promise<readonly Place[]>;
+  clock: Clock;
 }
 
 /**
@@ -38,7 +39,7 @@ export interface Discovery {
  * data. So a node that has lost its disk founds no second cluster: the others are members, or do not answer.
  */
 export async function discover(discovery: Discovery, log: Log, signal: AbortSignal): Promise<readonly string[]> {
-  const { name, bind, keys, expect, places } = discovery;
+  const { name, bind, keys, expect, places, clock } = discovery;
   const links = new TlsLinks({ credentials: { keys } });
   links.accept(protocol, (socket) => socket.end(waitingAnswer + name));
   const listener = await links.listen(bind, (link) => {
@@ -46,7 +47,7 @@ export async function discover(discovery: Discovery, log: Log, signal: AbortSign
     return { bytes: () => {}, closed: () => {} };
   });
   try {
-    for (let last = ""; ; await delay(pauseMs, undefined, { signal })) {
+    for (let last = ""; ; await sleepOrAbort(clock, pauseMs, signal)) {
       const found = await places();
       const answers = await Promise.all(found.map(({ peerAddress }) => ask(links, peerAddress)));
       const members = found.flatMap(({ url }, i) =>

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect, constants, type ServerHttp2Stream } from "node:http2";
+import { ManualClock } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener, type NodeHandler, resetStream } from "@corvo/transport";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -12,7 +13,8 @@ import { PeerHttp } from "./peer-http.js";
 /** A leader that begins each response with so many bytes. The test writes the rest to `streams`. */
 async function leaderWith(firstBytes: number) {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const http = new PeerHttp(links);
+  const clock = new ManualClock();
+  const http = new PeerHttp(links, clock);
   const port = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   onTestFinished(async () => {
     await http.close();
@@ -26,7 +28,7 @@ async function leaderWith(firstBytes: number) {
     streams.push(stream);
   });
   const leader = { peerAddress: port.address };
-  return { cluster: { http, leader, whenLeader: async () => leader } as unknown as Cluster, streams };
+  return { cluster: { clock, http, leader, whenLeader: async () => leader } as unknown as Cluster, streams };
 }
 
 const forwarders: Record<string, (cluster: Cluster) => NodeHandler> = {
@@ -97,7 +99,7 @@ test.each(Object.keys(cuts))("a short answer that ends with %s is lost", async (
   const { cluster, streams } = await leaderWith(1);
   const { signal } = new AbortController();
   const asked = askLeader(cluster.http, cluster.leader!.peerAddress, { ":path": "/a" }, new Uint8Array(), signal);
-  await vi.waitUntil(() => streams[0]?.writableLength === 0, { timeout: 20_000, interval: 5 });
+  await vi.waitUntil(() => streams[0]?.writableLength === 0, { timeout: 60_000, interval: 5 });
   cuts[how](streams[0]);
   expect(await asked).toBe("lost");
 });

@@ -6,10 +6,12 @@ import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
 import { afterAll, expect, test, vi } from "vitest";
 import { Rest } from "../../test/rest.js";
+import { runningClock } from "../../test/running-clock.js";
 import type { Cluster } from "./cluster.js";
 import { type ForwardedCall, forwardCall, readBody } from "./forward-call.js";
 import { PeerHttp } from "./peer-http.js";
 
+const clock = runningClock();
 const budget = new Budget(100_000);
 /** Calls wait for a leader until the test names none. */
 const waiting: (() => void)[] = [];
@@ -17,7 +19,7 @@ const cluster = {
   whenLeader: () => new Promise<undefined>((resolve) => waiting.push(() => resolve(undefined))),
 } as unknown as Cluster;
 /** Forwards each call. Returns its port. */
-async function follower(cluster: Cluster, mayRepeat = true, headers = {}, waitMs = 1000): Promise<number> {
+async function follower(cluster: Cluster, mayRepeat = true, headers = {}, waitMs = 60_000): Promise<number> {
   const listener = new Listener({
     routes: [],
     http: () => {},
@@ -29,7 +31,7 @@ async function follower(cluster: Cluster, mayRepeat = true, headers = {}, waitMs
       isHere: () => false,
       decide: () => Promise.resolve(false),
       forward: (req, res) =>
-        void forwardCall(cluster, budget, waitMs, {
+        void forwardCall({ ...cluster, clock }, budget, waitMs, {
           req,
           res,
           isRpc: false,
@@ -50,7 +52,7 @@ afterAll(async () => {
 /** A member that calls itself as its leader. */
 async function peer() {
   const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const http = new PeerHttp(links);
+  const http = new PeerHttp(links, clock);
   const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   ends.push(
     () => listener.close(),
@@ -100,17 +102,17 @@ test("a short body waits for the leader although others have all room", async ()
 test("a call ends when connections to the leader find nobody who answers", async () => {
   const mute = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
   await once(mute, "listening");
-  const http = new PeerHttp(new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } }));
+  const http = new PeerHttp(new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } }), runningClock(20));
   ends.push(
     () => mute.close(),
     () => http.close(),
   );
   const leader = { peerAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}` };
-  const rest = new Rest(await follower({ http, whenLeader: async () => leader } as unknown as Cluster));
+  const rest = new Rest(await follower({ http, whenLeader: async () => leader } as unknown as Cluster, true, {}, 100));
   const answer = await rest.post("a", "x");
   expect([answer.status, answer.json.code]).toEqual([503, "LEADER_UNAVAILABLE"]);
   rest.close();
-}, 15_000);
+});
 
 test.each([true, false])("a leader is lost while it executes a call: it may be repeated: %s", async (mayRepeat) => {
   const { http, listener } = await peer();
@@ -171,7 +173,7 @@ test("a call that loses the leader each time is given up at the tenth loss", asy
     stream.on("error", () => {}).session?.destroy();
   });
   const whenLeader = async () => ({ peerAddress: listener.address });
-  const rest = new Rest(await follower({ http, whenLeader } as unknown as Cluster, true, {}, 60_000));
+  const rest = new Rest(await follower({ http, whenLeader } as unknown as Cluster));
   const { status, json } = await rest.post("a", "x");
   expect([status, json.code, calls]).toEqual([504, "OUTCOME_UNKNOWN", 10]);
   rest.close();

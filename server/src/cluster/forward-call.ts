@@ -1,5 +1,5 @@
 import type { Http2Stream } from "node:http2";
-import { setTimeout as delay } from "node:timers/promises";
+import { sleep } from "@corvo/protocol";
 import {
   answerError,
   BodyBuffer,
@@ -83,13 +83,14 @@ async function askLeaders(
   const { headers: added, body, mayRepeat } = repeatable(given);
   const headers = { ...requestHeaders(req, res), ...added };
   if (headers["content-length"] !== undefined) headers["content-length"] = body.length;
-  const startMs = performance.now();
+  const { clock } = cluster;
+  const startMs = clock.monotonicMs();
   let untilMs = startMs + waitMs;
   let losses = 0;
   for (;;) {
-    const leader = await cluster.whenLeader(untilMs - performance.now(), () => !gone.aborted);
+    const leader = await cluster.whenLeader(untilMs - clock.monotonicMs(), () => !gone.aborted);
     if (gone.aborted) return;
-    const askedMs = performance.now();
+    const askedMs = clock.monotonicMs();
     if (leader === undefined || askedMs > untilMs) {
       count(losses > 0 ? "unknown" : "unavailable");
       throw losses > 0 ? outcomeUnknown() : leaderUnavailable();
@@ -102,13 +103,13 @@ async function askLeaders(
       return passOn(answer, req, res);
     }
     if (answer === "oversized") throw new RpcError("invalid_argument", "", "the headers of the request are too long");
-    if (answer !== "unsent") untilMs += performance.now() - askedMs; // a fetch may have waited for a job for long
+    if (answer !== "unsent") untilMs += clock.monotonicMs() - askedMs; // a fetch may have waited for a job for long
     if (answer === "lost" && (++losses === lossesMax || !mayRepeat())) {
       count("unknown");
       throw outcomeUnknown();
     }
     count("repeated");
-    await delay(pauseMs);
+    await sleep(clock, pauseMs);
   }
 }
 

@@ -1,13 +1,16 @@
 import { EventEmitter } from "node:events";
 import { connect } from "node:http2";
-import { setTimeout as delay } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Budget, Listener, RpcError } from "@corvo/transport";
 import { expect, test } from "vitest";
+import { runningClock } from "../../test/running-clock.js";
 import { Forwarding } from "./forward.js";
 
+const clock = runningClock(10);
+
 test("before the leader has answered, calls count as those of their own caller", async () => {
-  const cluster = { isRecent: true, whenLeader: () => new Promise(() => {}) };
+  const cluster = { clock, isRecent: true, whenLeader: () => new Promise(() => {}) };
   const rules = {
     isRpc: () => true,
     methodOf: () => WorkerService.method.fetch,
@@ -44,8 +47,8 @@ test.each([
   const ends: ((isConfirmed: boolean) => void)[] = [];
   const confirm = () => new Promise((resolve) => ends.push(resolve));
   const whenLeader = (_: number, isWanted = () => true) =>
-    delay(0).then(() => (isWanted() ? new Promise(() => {}) : undefined));
-  const cluster = { leads, confirm, whenLeader };
+    setImmediate().then(() => (isWanted() ? new Promise(() => {}) : undefined));
+  const cluster = { clock, leads, confirm, whenLeader };
   const forwarding = new Forwarding(cluster as never, { kindOf: () => kind } as never, {} as never);
   let gone = false;
   const request = { isGone: () => gone, header: {}, addHeader() {} };
@@ -65,7 +68,7 @@ test("a long request does not wait for its unknown key after its caller has left
     return new RpcError("unauthenticated", "", "wrong key");
   };
   const shared = { authenticate, budget: new Budget(2 ** 20), onError: () => {} };
-  const { forward } = new Forwarding({ isRecent: true } as never, rules as never, shared as never);
+  const { forward } = new Forwarding({ clock, isRecent: true } as never, rules as never, shared as never);
   const [leaves] = Object.keys(asked).map((key) => {
     const res = new EventEmitter();
     const req = { headers: { "x-api-key": key, "content-length": "100000" } };
@@ -73,6 +76,6 @@ test("a long request does not wait for its unknown key after its caller has left
     return res;
   });
   leaves.emit("close");
-  await expect.poll(() => asked.stays, { timeout: 10_000 }).toBe(2);
+  await expect.poll(() => asked.stays).toBe(2);
   expect(asked.leaves).toBe(1);
 });

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from "node:timers/promises";
 import type { DescMethod } from "@bufbuild/protobuf";
+import { sleep, sleepOrAbort } from "@corvo/protocol";
 import {
   type Budget,
   type IncomingRequest,
@@ -44,17 +44,18 @@ const stranger = { anonymous: true };
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
   /** A new leader has a lease after a round trip. */
-  readonly #lease = new SharedPoll(() => {
-    const { leads, takesWrites, leadsUntilMs } = this.cluster;
-    return `${leads} ${takesWrites} ${leadsUntilMs}`;
-  });
+  readonly #lease: SharedPoll;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly rules: ForwardRules,
     private readonly shared: Pick<Guard, "authenticate"> & { budget: Budget; onError: OnError; count: CountForwarded },
   ) {
-    this.#rounds = new ReadRounds(() => cluster.confirm(readWaitMs));
+    this.#rounds = new ReadRounds(cluster.clock, () => cluster.confirm(readWaitMs));
+    this.#lease = new SharedPoll(
+      cluster.clock,
+      () => `${cluster.leads} ${cluster.takesWrites} ${cluster.leadsUntilMs}`,
+    );
   }
 
   get active(): boolean {
@@ -64,7 +65,9 @@ export class Forwarding implements Placement {
   isHere(request: Parameters<Placement["isHere"]>[0]): boolean {
     const kind = this.rules.kindOf(request);
     const { cluster } = this;
-    return kind === "own" || (kind === "write" && cluster.takesWrites && performance.now() < cluster.leadsUntilMs);
+    return (
+      kind === "own" || (kind === "write" && cluster.takesWrites && cluster.clock.monotonicMs() < cluster.leadsUntilMs)
+    );
   }
 
   decide(request: IncomingRequest): Promise<boolean | RpcError> {
@@ -76,8 +79,8 @@ export class Forwarding implements Placement {
   /** Without a confirmed leader, a handler could answer from an old state, for example that a key is unknown. */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
-    const cameMs = performance.now();
-    for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = cameMs + leaderWaitMs - performance.now()) {
+    const cameMs = cluster.clock.monotonicMs();
+    for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = cameMs + leaderWaitMs - cluster.clock.monotonicMs()) {
       if (!request.forwarded && (await cluster.whenLeader(leftMs, () => !request.isGone())) === undefined) break;
       if (!cluster.leads || request.isGone()) return false;
       if (cluster.takesWrites && cameMs < cluster.leadsUntilMs) return true;
@@ -100,14 +103,14 @@ export class Forwarding implements Placement {
 
   async #decideRead(request: IncomingRequest): Promise<boolean> {
     const { cluster } = this;
-    const untilMs = performance.now() + readWaitMs;
+    const untilMs = cluster.clock.monotonicMs() + readWaitMs;
     const isWanted = () => !request.isGone();
-    for (let leftMs = readWaitMs; leftMs > 0; leftMs = untilMs - performance.now()) {
+    for (let leftMs = readWaitMs; leftMs > 0; leftMs = untilMs - cluster.clock.monotonicMs()) {
       if (cluster.leads && (await this.#rounds.wait(isWanted))) return true;
       if (request.forwarded || request.isGone()) return false;
       const leader = await cluster.whenLeader(leftMs, isWanted);
       if (leader !== undefined && !cluster.leads) return false;
-      await delay(pauseMs);
+      await sleep(cluster.clock, pauseMs);
     }
     const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1";
     if (isStale) request.addHeader(staleHeader, "true");
@@ -165,7 +168,7 @@ export class Forwarding implements Placement {
     let caller = await (known ?? ask());
     if (caller instanceof RpcError && !this.cluster.isRecent) return undefined;
     if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
-      await delay(newKeyMs, undefined, { signal: gone });
+      await sleepOrAbort(this.cluster.clock, newKeyMs, gone);
       caller = await ask();
     }
     if (caller instanceof RpcError) throw caller;

@@ -1,8 +1,7 @@
 import { once } from "node:events";
 import type { ServerHttp2Stream } from "node:http2";
 import { json } from "node:stream/consumers";
-import { setTimeout as delay } from "node:timers/promises";
-import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse, sleep } from "@corvo/protocol";
 import { type MemberFacts, type Members, notLeader } from "@corvo/replica";
 import { addressOfShard } from "../shards/directory.js";
 import type { Membership } from "./membership.js";
@@ -72,12 +71,13 @@ async function handOver(members: Members, name: string): Promise<Refusal | undef
 
 /** A join or a removal can be repeated, so the next leader gets what the last one has not answered. */
 export async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
-  const untilMs = performance.now() + leaderMsMax;
+  const { clock } = membership;
+  const untilMs = clock.monotonicMs() + leaderMsMax;
   for (;;) {
-    const outcome = await ask(membership, wanted, untilMs - performance.now()).catch(notLeader);
-    const isOver = !isRefusal(outcome) || outcome.reason !== "NOT_LEADER" || performance.now() >= untilMs;
+    const outcome = await ask(membership, wanted, untilMs - clock.monotonicMs()).catch(notLeader);
+    const isOver = !isRefusal(outcome) || outcome.reason !== "NOT_LEADER" || clock.monotonicMs() >= untilMs;
     if (isOver) return outcome;
-    await delay(pauseMs);
+    await sleep(clock, pauseMs);
   }
 }
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
+import { sleepOrAbort } from "@corvo/protocol";
 import type { Log } from "../log.js";
 import { addressOfShard } from "../shards/directory.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
@@ -52,11 +52,12 @@ export async function joinCluster(
   log: Log,
   signal: AbortSignal,
 ): Promise<ClusterFile> {
+  const { clock } = options;
   const { peerBind } = options.cluster;
   const member = randomMemberId();
   const key = randomBytes(32);
   const closePorts: (() => Promise<void>)[] = [];
-  const untilMs = performance.now() + patienceMs;
+  const untilMs = clock.monotonicMs() + patienceMs;
   try {
     for (let shard = 0; shard < options.shards; shard++)
       closePorts.push(await answerProbes(addressOfShard(joinHostPort(peerBind), shard), key));
@@ -66,12 +67,12 @@ export async function joinCluster(
         signal.throwIfAborted();
         if (!(answer instanceof Error) && answer.status === 200) return fileOf(answer, member, options);
         const why = answer instanceof Error ? reasonOf(answer) : refusalIn(answer.text);
-        if (!(answer instanceof Error) && isFinal(answer, patienceMs - (untilMs - performance.now())))
+        if (!(answer instanceof Error) && isFinal(answer, patienceMs - (untilMs - clock.monotonicMs())))
           throw new JoinRefused(`${target}: ${why}`);
-        if (performance.now() > untilMs) throw new JoinRefused(`${target}: ${why}; gave up after 5 minutes`);
+        if (clock.monotonicMs() > untilMs) throw new JoinRefused(`${target}: ${why}; gave up after 5 minutes`);
         log.warn("cannot join the cluster yet; trying again", { member: target, reason: why });
       }
-      await delay(pauseMs, undefined, { signal });
+      await sleepOrAbort(clock, pauseMs, signal);
     }
   } finally {
     await Promise.all(closePorts.map((close) => close()));

@@ -12,7 +12,10 @@ const listenMs = 1500;
  * of such a member. Undefined: there is none, and this node founds a cluster. Rejects with JoinRefused if members connect with another key,
  * because then they cannot say where they are.
  */
-export async function findFormerCluster({ cluster }: ServerOptions, signal: AbortSignal): Promise<string | undefined> {
+export async function findFormerCluster(
+  { cluster, clock }: ServerOptions,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const address = joinHostPort(cluster.peerBind);
   const keys = cluster.keys.length > 0 ? cluster.keys : [randomBytes(32)];
   let stranger: string | undefined;
@@ -27,7 +30,7 @@ export async function findFormerCluster({ cluster }: ServerOptions, signal: Abor
     end = resolve;
   });
   const listener = await listenForCallers(links, address, ({ clientUrl }) => end(clientUrl));
-  const timer = setTimeout(end, listenMs);
+  const cancelTimer = clock.after(listenMs, () => end());
   const stop = () => end();
   signal.addEventListener("abort", stop, { once: true });
   try {
@@ -39,7 +42,7 @@ export async function findFormerCluster({ cluster }: ServerOptions, signal: Abor
       );
     return url;
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
     signal.removeEventListener("abort", stop);
     await listener.close();
   }

@@ -13,7 +13,6 @@ import type { Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
 import { freeBytesOf } from "../startup/free-space.js";
-import { nodeClock } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
 import { Addresses } from "./addresses.js";
 import { ArchiveCheck } from "./archive-check.js";
@@ -62,7 +61,7 @@ export class Membership implements Cluster {
   private formerDeleted = false;
   private opened: OpenedReplica | undefined;
   /** For the replica: one wrong clock must not change the time of the log. */
-  readonly clock = new ClusterClock(nodeClock);
+  readonly clock: ClusterClock;
   private known: Members | undefined;
   private agreement: Agreement | undefined;
   private acknowledgements: Acknowledgements | undefined;
@@ -72,8 +71,8 @@ export class Membership implements Cluster {
   /** Undefined before `begin`. */
   health: LeaderHealth | undefined;
   private readonly lag = new Lag();
-  private readonly elected = new SharedPoll(() => this.takesWrites || this.members.leader?.id);
-  private readonly lease = new LeaderLease(nodeClock, (timeoutMs) => this.confirm(timeoutMs));
+  private readonly elected: SharedPoll;
+  private readonly lease: LeaderLease;
   readonly addresses: Addresses;
   /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
   inAllShards: readonly InGroup[] = [];
@@ -90,8 +89,11 @@ export class Membership implements Cluster {
     /** URL at which clients reach this node. */
     clientUrl: string,
   ) {
+    this.clock = new ClusterClock(options.clock);
+    this.elected = new SharedPoll(options.clock, () => this.takesWrites || this.members.leader?.id);
+    this.lease = new LeaderLease(options.clock, (timeoutMs) => this.confirm(timeoutMs));
     this.kept = new KeptClusterFile(options.dataDir, file);
-    this.reports = new NodeReports(options.dataDir, file.member);
+    this.reports = new NodeReports(options.dataDir, options.clock, file.member);
     const keys = clusterKeys(options.cluster.keys, file);
     if (keys.length === 0)
       throw new Error("this node got the key of its cluster with --cluster-key; start it with the same key");
@@ -100,7 +102,7 @@ export class Membership implements Cluster {
       onError: (address, error) => log.debug("connection with a member failed", { address, error: error.message }),
     });
     answerAsMember(links, () => this.self.clientUrl);
-    this.http = new PeerHttp(links);
+    this.http = new PeerHttp(links, options.clock);
     const level = (): number => this.opened?.replica.engine.level ?? 1;
     this.self = {
       clusterId: file.clusterId,
@@ -119,17 +121,17 @@ export class Membership implements Cluster {
     };
     this.peers = new Peers({
       links,
-      clock: nodeClock,
+      clock: this.options.clock,
       self: this.self,
       report: () => this.report(),
       hasLeader: () => this.isSettled && this.opened?.raft.leaderId !== 0,
       onHello: (hello) => this.greeted(hello),
       onReport: (from, report) => {
-        this.reports.heard(from, report, nodeClock.nowMs());
+        this.reports.heard(from, report, this.options.clock.nowMs());
         this.acknowledgements?.heard(report.acknowledged);
         this.clock.heard(from, Number(report.wallTimeMs));
         this.health?.heard(from, report);
-        if (from === this.opened?.raft.leaderId) this.lag.heard(Number(report.appliedIndex), nodeClock.monotonicMs());
+        if (from === this.opened?.raft.leaderId) this.lag.heard(Number(report.appliedIndex), this.clock.monotonicMs());
         this.agreement?.compare(from, report.stateHashes);
       },
       onGoodbye: (from, goodbye) => this.rejected(from, goodbye),
@@ -156,7 +158,16 @@ export class Membership implements Cluster {
     const fallSilent = (): void => {
       this.isLeaving = true;
     };
-    this.mender = new Mender(this, this.kept, () => factsOf(this.self), log, fallSilent, this.reopen, onFatal);
+    this.mender = new Mender(
+      this,
+      this.kept,
+      () => factsOf(this.self),
+      log,
+      fallSilent,
+      this.reopen,
+      onFatal,
+      options.clock,
+    );
   }
 
   get file(): ClusterFile {
@@ -194,17 +205,23 @@ export class Membership implements Cluster {
   async begin(opened: OpenedReplica, archive: Storage["archive"]): Promise<void> {
     const { raft, replica } = opened;
     this.opened = opened;
-    this.copies = new Copies(this.http, opened, this.log, {
-      archive,
-      freeBytes: () => freeBytesOf(this.options.dataDir),
-    });
+    this.copies = new Copies(
+      this.http,
+      opened,
+      this.log,
+      {
+        archive,
+        freeBytes: () => freeBytesOf(this.options.dataDir),
+      },
+      this.options.clock,
+    );
     this.copies.accept(() => {
       this.isLeaving = true;
     }, this.reopen);
     this.agreement = new Agreement({ replica, raft });
     this.acknowledgements = new Acknowledgements(raft);
     const heardMs = (id: number): number => this.peers.heardMs(id);
-    this.known = new Members({ replica, raft, clock: nodeClock, heardMs, followsLevel: this.followsLevel });
+    this.known = new Members({ replica, raft, clock: this.options.clock, heardMs, followsLevel: this.followsLevel });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
     readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
@@ -216,10 +233,11 @@ export class Membership implements Cluster {
       const address = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
       this.log.info("listening for other nodes", { bind: address, advertise: this.self.peerAddress });
     }
-    this.watch = new Watch(nodeClock, raft, this.peers);
-    if (this.hasPeers) this.archiveCheck = new ArchiveCheck(archive, opened, this.mender.archiveDamaged);
+    this.watch = new Watch(this.options.clock, raft, this.peers);
+    if (this.hasPeers)
+      this.archiveCheck = new ArchiveCheck(archive, opened, this.mender.archiveDamaged, this.options.clock);
     this.health = new LeaderHealth({
-      clock: nodeClock,
+      clock: this.options.clock,
       peers: this.peers,
       space: this.stores.space,
       syncs: this.stores.log.counters,
@@ -264,7 +282,7 @@ export class Membership implements Cluster {
   get isBehind(): boolean {
     const { opened } = this;
     if (opened === undefined || !this.hasPeers || opened.raft.role === "leader") return false;
-    return this.lag.isBehind(opened.replica.engine.appliedIndex, nodeClock.monotonicMs());
+    return this.lag.isBehind(opened.replica.engine.appliedIndex, this.clock.monotonicMs());
   }
 
   /** The cluster is new, and nodes of `--expect` have not joined yet. */
@@ -278,11 +296,11 @@ export class Membership implements Cluster {
   }
 
   async whenLeader(timeoutMs: number, isWanted = () => true): Promise<Member | undefined> {
-    const untilMs = performance.now() + timeoutMs;
+    const untilMs = this.clock.monotonicMs() + timeoutMs;
     for (;;) {
-      const leader = await this.members.whenLeader(Math.min(wantedCheckMs, untilMs - performance.now()));
+      const leader = await this.members.whenLeader(Math.min(wantedCheckMs, untilMs - this.clock.monotonicMs()));
       if (leader !== undefined && (leader.id !== this.self.id || this.takesWrites)) return leader;
-      if (performance.now() >= untilMs || !isWanted()) return undefined;
+      if (this.clock.monotonicMs() >= untilMs || !isWanted()) return undefined;
       if (leader !== undefined) await this.elected.changed(); // it serves when its first entry is applied
     }
   }
@@ -291,9 +309,9 @@ export class Membership implements Cluster {
     const { opened, self } = this;
     if (opened === undefined || this.receivesCopy) return false;
     const { voters } = opened.raft.members;
-    const heardMs = voters.map((id) => (id === self.id ? nodeClock.monotonicMs() : this.peers.heardMs(id)));
+    const heardMs = voters.map((id) => (id === self.id ? this.clock.monotonicMs() : this.peers.heardMs(id)));
     const ofMajority = heardMs.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? 0;
-    return nodeClock.monotonicMs() - ofMajority < recentMsMax;
+    return this.clock.monotonicMs() - ofMajority < recentMsMax;
   }
 
   async confirm(timeoutMs: number): Promise<boolean> {
@@ -331,7 +349,7 @@ export class Membership implements Cluster {
 
   private follow(): void {
     if (this.opened === undefined || this.known === undefined) return;
-    this.elections.seen(this.opened.raft.leaderId, nodeClock.monotonicMs());
+    this.elections.seen(this.opened.raft.leaderId, this.clock.monotonicMs());
     const { voters, learners } = this.opened.raft.members;
     const all = this.known.all();
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
@@ -379,7 +397,7 @@ export class Membership implements Cluster {
     const { opened } = this;
     const appliedIndex = opened?.replica.engine.appliedIndex ?? 0;
     return {
-      ...this.reports.own(appliedIndex, nodeClock.nowMs()),
+      ...this.reports.own(appliedIndex, this.options.clock.nowMs()),
       stateHashes: this.agreement?.hashes(),
       acknowledged: this.acknowledgements?.report(),
       engineLevel: this.self.engineLevel,

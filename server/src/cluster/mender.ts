@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import type { Clock } from "@corvo/protocol";
 import type { MemberFacts } from "@corvo/replica";
 import type { Log } from "../log.js";
 import type { KeptClusterFile } from "./cluster-file.js";
@@ -27,6 +27,7 @@ export class Mender {
     /** This node starts again, and finds in the file that it has to join again. */
     private readonly reopen: () => void,
     private readonly onFatal: (cause: Error) => void,
+    private readonly clock: Clock,
   ) {}
 
   /**
@@ -51,7 +52,7 @@ export class Mender {
     this.asks = true;
     this.log.error("finished jobs on this node are damaged; it joins its cluster again when the leader accepts", {
       reason,
-      ...(rejoinsTooOften(this.file.content) && {
+      ...(rejoinsTooOften(this.file.content, this.clock.nowMs()) && {
         waits: "this is the third time within an hour; check disk and memory",
       }),
     });
@@ -75,8 +76,9 @@ export class Mender {
     const rejoin = { member: randomMemberId(), ...file.content.rejoin, reason, hidden: false };
     await file.change({ rejoin });
     let said = "";
-    for (; !this.isClosed; await delay(pauseMs, undefined, { ref: false })) {
-      if (rejoinsTooOften(file.content)) continue;
+    const pause = () => new Promise<void>((resolve) => this.clock.after(pauseMs, resolve, { unref: true }));
+    for (; !this.isClosed; await pause()) {
+      if (rejoinsTooOften(file.content, this.clock.nowMs())) continue;
       const { leader, leads } = membership;
       if (leads) await membership.members.handOver();
       if (leads || leader === undefined) continue;

@@ -1,11 +1,14 @@
 import { tmpdir } from "node:os";
 import { create } from "@bufbuild/protobuf";
 import { PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import { ManualClock } from "@corvo/protocol";
 import { expect, it } from "vitest";
 import { NodeReports } from "./node-reports.js";
 
+const clock = new ManualClock();
+
 it("knows what a member has reported, how fast it applies entries, and how wrong its clock is", () => {
-  const reports = new NodeReports(tmpdir());
+  const reports = new NodeReports(tmpdir(), clock);
   expect(reports.of(2)).toEqual({});
   for (let second = 0; second <= 60; second++) {
     const nowMs = 1_000_000 + second * 1000;
@@ -21,34 +24,36 @@ it("knows what a member has reported, how fast it applies entries, and how wrong
   expect(reports.of(2).entriesPerSecond).toBeCloseTo(50, 0);
 });
 
-it("knows the round trip to a member from its answers, without the time that it held them", async () => {
-  const [one, two] = [new NodeReports(tmpdir(), 1), new NodeReports(tmpdir(), 2)];
-  const say = (from: NodeReports) => create(PeerReportSchema, from.own(1, Date.now()));
+it("knows the round trip to a member from its answers, without the time that it held them", () => {
+  const [one, two] = [new NodeReports(tmpdir(), clock, 1), new NodeReports(tmpdir(), clock, 2)];
+  const say = (from: NodeReports) => create(PeerReportSchema, from.own(1, clock.nowMs()));
   for (let turn = 0; turn < 3; turn++) {
-    two.heard(1, say(one), Date.now());
-    await new Promise((resolve) => setTimeout(resolve, 20));
-    one.heard(2, say(two), Date.now());
+    const question = say(one);
+    clock.advance(1);
+    two.heard(1, question, clock.nowMs());
+    clock.advance(20);
+    const answer = say(two);
+    clock.advance(2);
+    one.heard(2, answer, clock.nowMs());
   }
-  const { roundTripUs } = one.of(2);
-  expect(roundTripUs).toBeGreaterThan(0n);
-  expect(roundTripUs).toBeLessThan(15_000n);
+  expect(one.of(2).roundTripUs).toBe(3000n);
   two.backupMs = 5000;
-  one.heard(2, say(two), Date.now());
+  one.heard(2, say(two), clock.nowMs());
   expect(one.lastBackupMs).toBe(5000);
 });
 
 it("tells the others within which time 99 of 100 syncs of its log ended", () => {
-  const [one, two] = [new NodeReports(tmpdir(), 1), new NodeReports(tmpdir(), 2)];
-  expect(two.ofSelf(1, Date.now()).syncP99Us).toBe(0n);
-  for (const ms of [...Array(98).fill(1), 20, 900]) two.syncTimes.add(ms, performance.now());
-  one.heard(2, create(PeerReportSchema, two.own(1, Date.now())), Date.now());
+  const [one, two] = [new NodeReports(tmpdir(), clock, 1), new NodeReports(tmpdir(), clock, 2)];
+  expect(two.ofSelf(1, clock.nowMs()).syncP99Us).toBe(0n);
+  for (const ms of [...Array(98).fill(1), 20, 900]) two.syncTimes.add(ms, clock.monotonicMs());
+  one.heard(2, create(PeerReportSchema, two.own(1, clock.nowMs())), clock.nowMs());
   // Buckets are a tenth wide.
   expect(one.of(2).syncP99Us).toBeGreaterThanOrEqual(20_000n);
   expect(one.of(2).syncP99Us).toBeLessThanOrEqual(22_000n);
 });
 
 it("measures its own disk", async () => {
-  const reports = new NodeReports(tmpdir());
-  reports.ofSelf(1, Date.now());
-  await expect.poll(() => reports.ofSelf(1, Date.now()).diskBytes).toBeGreaterThan(0n);
+  const reports = new NodeReports(tmpdir(), clock);
+  reports.ofSelf(1, clock.nowMs());
+  await expect.poll(() => reports.ofSelf(1, clock.nowMs()).diskBytes).toBeGreaterThan(0n);
 });

@@ -2,6 +2,7 @@ import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { Clock } from "@corvo/protocol";
 import { RecentTimes } from "../metrics/recent-times.js";
 import { timestamp } from "../rpc/messages.js";
 
@@ -44,7 +45,7 @@ interface Known {
 
 /** Delays of the event loop only make a round trip longer, so the shortest of some is the best. */
 const tripsKept = 8;
-const nowUs = (): bigint => BigInt(Math.round(performance.now() * 1000));
+const nowUs = (clock: Clock): bigint => BigInt(Math.round(clock.monotonicMs() * 1000));
 const timeOf = (ms: bigint | undefined) => (ms ? timestamp(Number(ms)) : undefined);
 
 /** How fast an index grows, over about the last 10 s. */
@@ -79,6 +80,7 @@ export class NodeReports {
   /** `member`: ID of this node. */
   constructor(
     private readonly dataDir: string,
+    private readonly clock: Clock,
     private readonly member = 0,
   ) {}
 
@@ -89,7 +91,7 @@ export class NodeReports {
     if (known !== undefined && report.sentUs !== 0n && known.report.sentUs === report.sentUs) return;
     const pace = known?.pace ?? new Pace();
     pace.seen(Number(report.appliedIndex), nowMs);
-    const heardUs = nowUs();
+    const heardUs = nowUs(this.clock);
     const echo = report.echoes.find(({ member }) => Number(member) === this.member);
     const trip = echo && heardUs - echo.sentUs - echo.heldUs;
     const trips = [...(trip !== undefined && trip > 0n ? [trip] : []), ...(known?.trips ?? [])].slice(0, tripsKept);
@@ -99,7 +101,7 @@ export class NodeReports {
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
     const { diskFreeBytes, diskBytes, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
-    const sentUs = nowUs();
+    const sentUs = nowUs(this.clock);
     return {
       appliedIndex: BigInt(appliedIndex),
       wallTimeMs: BigInt(nowMs),
@@ -156,7 +158,7 @@ export class NodeReports {
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
-    const syncP99Us = BigInt(Math.round(this.syncTimes.p99(performance.now()) * 1000));
+    const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
     return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
   }
 

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type ClientHttp2Stream, constants, type Http2Stream } from "node:http2";
 import { buffer, text } from "node:stream/consumers";
+import { ManualClock } from "@corvo/protocol";
 import { type Listener, TlsLinks } from "@corvo/raft";
 import { resetStream } from "@corvo/transport";
 import { afterEach, expect, test } from "vitest";
@@ -16,11 +17,12 @@ afterEach(async () => {
 const linksWith = (byte: number) => new TlsLinks({ credentials: { keys: [new Uint8Array(32).fill(byte)] } });
 
 async function member(links = linksWith(1)) {
-  const http = new PeerHttp(links);
+  const clock = new ManualClock();
+  const http = new PeerHttp(links, clock);
   opened.push(http);
   const listener = await links.listen("127.0.0.1:0", (link) => ({ bytes: (part) => link.send([part]), closed() {} }));
   listeners.push(listener);
-  return { http, links, address: listener.address };
+  return { http, links, clock, address: listener.address };
 }
 
 async function answer(stream: ClientHttp2Stream): Promise<{ status: number; body: Buffer }> {
@@ -78,12 +80,12 @@ test("a member that ends breaks its streams, and the next request connects again
 
 test("a ping measures the way to a member and back, and finds out that nobody answers", async () => {
   const [one, two] = [await member(), await member()];
-  const ms = await one.http.ping(two.address);
-  expect(ms).toBeGreaterThan(0);
-  expect(ms).toBeLessThan(1000);
+  expect(await one.http.ping(two.address)).toBeGreaterThan(0);
   await two.http.close();
   await listeners[1].close();
-  expect(await one.http.ping(two.address)).toBeUndefined();
+  const unanswered = one.http.ping(two.address);
+  one.clock.advance(1000);
+  expect(await unanswered).toBeUndefined();
 });
 
 const closed = (stream: Http2Stream) => new Promise((resolve) => stream.on("error", () => {}).once("close", resolve));

@@ -1,4 +1,5 @@
 import http2 from "node:http2";
+import { type Clock, repeat } from "@corvo/protocol";
 import type { TlsLinks } from "@corvo/raft";
 import { detachChunks, keepSession, transportLimits } from "@corvo/transport";
 import { ResetAllowance } from "./reset-allowance.js";
@@ -50,12 +51,14 @@ type OnStream = (
  */
 export class PeerHttp {
   readonly #links: TlsLinks;
+  readonly #clock: Clock;
   readonly #server: http2.Http2Server;
   readonly #handlers = new Map<string, PeerHandler>();
   readonly #dialled = new Set<Connection>();
   readonly #sessions = new Set<http2.Http2Session>();
 
-  constructor(links: TlsLinks) {
+  constructor(links: TlsLinks, clock: Clock) {
+    this.#clock = clock;
     this.#links = links;
     this.#server = http2.createServer({
       maxSessionMemory: sessionMemoryMiB,
@@ -96,10 +99,10 @@ export class PeerHttp {
   async ping(peerAddress: string): Promise<number | undefined> {
     const { session } = this.#connectionTo(peerAddress);
     return await new Promise((resolve) => {
-      const timer = setTimeout(resolve, pingIntervalMs);
+      const cancelTimer = this.#clock.after(pingIntervalMs, () => resolve(undefined));
       const send = (): void =>
         void session.ping((error, ms) => {
-          clearTimeout(timer);
+          cancelTimer();
           resolve(error ? undefined : ms);
         });
       if (session.connecting) session.once("connect", send);
@@ -152,11 +155,11 @@ export class PeerHttp {
     });
     // Without an error, Node ends the streams as if this side had cancelled them.
     socket.prependListener("close", () => session.destroy(new Error(`the connection to ${address} ended`)));
-    const connection = { address, session, allowance: new ResetAllowance(), isRetired: false };
-    const timer = setInterval(() => this.#closeIfSpare(connection), spareIntervalMs);
+    const connection = { address, session, allowance: new ResetAllowance(this.#clock), isRetired: false };
+    const stopTimer = repeat(this.#clock, spareIntervalMs, () => this.#closeIfSpare(connection));
     // No new request takes a connection that ends.
     const forget = (): void => {
-      clearInterval(timer);
+      stopTimer();
       this.#dialled.delete(connection);
     };
     session.on("goaway", forget).on("error", forget).on("close", forget);
@@ -175,16 +178,16 @@ export class PeerHttp {
     });
     let read = -1;
     let unanswered = 0;
-    const timer = setInterval(() => {
+    const stopTimer = repeat(this.#clock, pingIntervalMs, () => {
       if (session.destroyed) return;
       const { bytesRead } = session.socket;
       unanswered = bytesRead === read ? unanswered + 1 : 0;
       if (unanswered < unansweredMax) session.ping(() => {});
       else session.destroy(new Error("the member does not answer"));
       read = bytesRead;
-    }, pingIntervalMs);
+    });
     session.once("close", () => {
-      clearInterval(timer);
+      stopTimer();
       this.#sessions.delete(session);
     });
   }

@@ -117,7 +117,14 @@ async function becomeMember(
   if (join.length > 0) return await joinCluster(options, join, port, log, signal);
   if (wanted === undefined) return await waitToBeAdded(options, port, log, signal);
   const places = () => placesOf(wanted.hostName, peerBind.port, options.tls === undefined ? port : undefined);
-  const discovery = { name: options.nodeId, bind: joinHostPort(peerBind), keys, expect: wanted.expect, places };
+  const discovery = {
+    name: options.nodeId,
+    bind: joinHostPort(peerBind),
+    keys,
+    expect: wanted.expect,
+    places,
+    clock: options.clock,
+  };
   const members = await discover(discovery, log, signal);
   return members.length === 0 ? undefined : await joinCluster(options, members, port, log, signal);
 }

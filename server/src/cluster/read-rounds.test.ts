@@ -1,9 +1,10 @@
+import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { ReadRounds } from "./read-rounds.js";
 
 test("reads share a round that begins after them", async () => {
   const running: ((confirmed: boolean) => void)[] = [];
-  const rounds = new ReadRounds(() => new Promise((resolve) => running.push(resolve)));
+  const rounds = new ReadRounds(new ManualClock(), () => new Promise((resolve) => running.push(resolve)));
   const first = rounds.wait();
   const [second, third] = [rounds.wait(), rounds.wait()];
   expect(running.length).toBe(1);

@@ -1,3 +1,5 @@
+import { type Clock, repeat } from "@corvo/protocol";
+
 /** Time between two looks for reads whose callers have left. */
 const wantedCheckMs = 100;
 
@@ -13,7 +15,10 @@ export class ReadRounds {
   #next = new Set<Read>();
 
   /** `confirm`: one round with the other members. It must not reject. */
-  constructor(private readonly confirm: () => Promise<boolean>) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly confirm: () => Promise<boolean>,
+  ) {}
 
   /** False: no majority has confirmed it in time, or the read is no longer wanted. */
   wait(isWanted = () => true): Promise<boolean> {
@@ -28,9 +33,9 @@ export class ReadRounds {
     while (this.#next.size > 0) {
       const reads = this.#next;
       this.#next = new Set();
-      const timer = setInterval(() => [reads, this.#next].forEach(endUnwanted), wantedCheckMs);
+      const stopTimer = repeat(this.clock, wantedCheckMs, () => [reads, this.#next].forEach(endUnwanted));
       const isConfirmed = await this.confirm();
-      clearInterval(timer);
+      stopTimer();
       for (const read of reads) read.end(isConfirmed);
     }
     this.#isRunning = false;

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Engine, fenceFloorAt } from "@corvo/engine";
+import { systemClock } from "@corvo/protocol";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
   type BackupStep,
@@ -15,7 +16,7 @@ import {
 import { applyPendingRestore, previousData, RestoreRefused, staging, writeSynced } from "../admin/restore.js";
 import { openFresh, together } from "../admin/restore-parts.js";
 import { directoryOfShard, noteShards, shardsOf } from "../shards/directory.js";
-import { nodeClock, nodeRandom } from "../startup/node-platform.js";
+import { nodeRandom } from "../startup/node-platform.js";
 import { compileCore } from "../startup/replica.js";
 import { serverVersion } from "../version.js";
 import { damageIn } from "./damage.js";
@@ -109,7 +110,7 @@ async function copyStates(
     const marks = engines.map(({ shardMarks }) => shardMarks);
     for (const engine of engines) engine.agreeWithShards(marks);
     const copies: RestoredBackup[] = [];
-    const fenceFloor = fenceFloorAt(Date.now());
+    const fenceFloor = fenceFloorAt(systemClock.nowMs());
     let clusterId: string | undefined;
     for (const [shard, stores] of opened.entries()) {
       const open = async (): Promise<Storage> => {
@@ -141,7 +142,7 @@ async function replayed(stores: Storage, shards: number): Promise<Engine> {
     archive,
     snapshots,
     core: await compileCore(),
-    clock: nodeClock,
+    clock: systemClock,
     random: nodeRandom,
     id: identity.nodeId,
     members: [identity.nodeId],
@@ -183,7 +184,7 @@ function contentOf({ identity, archive }: Storage, engine: Engine): BackupConten
     clusterId: identity.clusterId,
     index: engine.appliedIndex,
     term: engine.appliedTerm,
-    createdMs: nodeClock.nowMs(),
+    createdMs: systemClock.nowMs(),
     archiveEnd: engine.archiveEnd,
     serverVersion,
   });

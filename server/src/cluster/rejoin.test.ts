@@ -1,18 +1,21 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ManualClock } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
 import type { KeptClusterFile } from "./cluster-file.js";
 import { Mender } from "./mender.js";
 import { readmit } from "./readmit.js";
 import { rejoinsTooOften, setAside } from "./rejoin.js";
 
+const clock = new ManualClock();
+
 test("damaged data are set aside, without what belongs to the node, the disk or the user", async () => {
   const dir = mkdtempSync(join(tmpdir(), "corvo-rejoin-"));
   try {
     const staying = ["before-20260101T000000000Z", "cluster.json", "cluster.json.copy", "lock", "lost+found", "tls"];
     for (const name of [...staying, "identity", "log", "snapshots"]) mkdirSync(join(dir, name));
-    const target = await setAside(dir);
+    const target = await setAside(dir, clock.nowMs());
     expect(readdirSync(target).sort()).toEqual(["identity", "log", "snapshots"]);
     expect(readdirSync(dir).filter((name) => join(dir, name) !== target)).toEqual(staying);
   } finally {
@@ -31,17 +34,15 @@ test("a member with damaged finished jobs does not ask the leader to replace it 
     const file = { content: { rejoinedMs }, change: async () => {} } as unknown as KeptClusterFile;
     const log = { error: () => {} };
     const none = () => {};
-    const given = [membership, file, () => ({ id: 2 }), log, none, none, none] as unknown;
+    const given = [membership, file, () => ({ id: 2 }), log, none, none, none, clock] as unknown;
     const mender = new Mender(...(given as ConstructorParameters<typeof Mender>));
     mender.archiveDamaged(new Error("damaged"));
     return mender;
   };
-  const now = Date.now();
-  expect([[now], [now, now], [now, now - 7_200_000]].map((rejoinedMs) => rejoinsTooOften({ rejoinedMs }))).toEqual([
-    false,
-    true,
-    false,
-  ]);
+  const now = clock.nowMs();
+  expect([[now], [now, now], [now, now - 7_200_000]].map((rejoinedMs) => rejoinsTooOften({ rejoinedMs }, now))).toEqual(
+    [false, true, false],
+  );
   const menders = [begin("third time", [now, now]), begin("second time", [now])];
   await vi.waitFor(() => expect(asked).toEqual(["second time"]), { timeout: 60_000 });
   for (const mender of menders) mender.close();

@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { sleepOrAbort } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import { isDataFile } from "../data-files.js";
 import type { Log } from "../log.js";
@@ -22,8 +22,8 @@ const sameReasonMs = 60_000;
 const formerData = /^before-\d{8}T\d{9}Z$/;
 
 /** Whether one more would be for a person. */
-export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">): boolean =>
-  rejoinedMs.filter((ms) => Math.abs(Date.now() - ms) < periodMs).length >= timesMax;
+export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">, nowMs: number): boolean =>
+  rejoinedMs.filter((ms) => Math.abs(nowMs - ms) < periodMs).length >= timesMax;
 
 /** This node keeps its damaged data, and a person has to decide. The message says why. */
 export class RejoinRefused extends Error {
@@ -42,7 +42,7 @@ export async function joinAgain(
   signal: AbortSignal,
 ): Promise<ClusterFile> {
   const { rejoin, rejoinedMs = [] } = known;
-  if (rejoinsTooOften(known))
+  if (rejoinsTooOften(known, options.clock.nowMs()))
     throw new RejoinRefused(
       `the data of this node were damaged ${timesMax + 1} times within an hour (${rejoin.reason})`,
     );
@@ -50,9 +50,9 @@ export async function joinAgain(
   const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
   const member = { id: rejoin.member, name: options.nodeId, peerAddress, clientUrl, ...programOf(options) };
   await accepted(known, { clusterId: known.clusterId, former: known.member, member }, options, log, signal);
-  const moved_to = await setAside(options.dataDir);
+  const moved_to = await setAside(options.dataDir, options.clock.nowMs());
   const { rejoin: _, hasData: __, unsynced: ___, ...rest } = known;
-  const file = { ...rest, member: rejoin.member, rejoinedMs: [...rejoinedMs, Date.now()] };
+  const file = { ...rest, member: rejoin.member, rejoinedMs: [...rejoinedMs, options.clock.nowMs()] };
   await writeClusterFile(options.dataDir, file);
   log.warn("joined the cluster again; the leader sends the data", { reason: rejoin.reason, moved_to });
   return file;
@@ -62,12 +62,12 @@ export async function joinAgain(
 async function accepted(
   { others = [], key }: ClusterFile,
   request: RejoinRequest,
-  { cluster }: ServerOptions,
+  { cluster, clock }: ServerOptions,
   log: Log,
   signal: AbortSignal,
 ): Promise<void> {
   const keys = cluster.keys.length > 0 ? cluster.keys : [Buffer.from(key, "hex")];
-  const http = new PeerHttp(new TlsLinks({ credentials: { keys } }));
+  const http = new PeerHttp(new TlsLinks({ credentials: { keys } }), clock);
   let said = { why: "", ms: 0 };
   try {
     for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
@@ -75,11 +75,11 @@ async function accepted(
       signal.throwIfAborted();
       if (answer.accepted) return;
       if (answer.final) throw new RejoinRefused(answer.reason);
-      if (answer.reason !== said.why || performance.now() - said.ms > sameReasonMs) {
-        said = { why: answer.reason, ms: performance.now() };
+      if (answer.reason !== said.why || clock.monotonicMs() - said.ms > sameReasonMs) {
+        said = { why: answer.reason, ms: clock.monotonicMs() };
         log.warn("this node keeps its damaged data until the leader lets it join again", { waits: said.why });
       }
-      await delay(pauseMs, undefined, { signal });
+      await sleepOrAbort(clock, pauseMs, signal);
     }
   } finally {
     await http.close();
@@ -101,9 +101,9 @@ async function askAll(http: PeerHttp, others: readonly string[], request: Rejoin
 }
 
 /** Moves everything away that belongs to the old ID. Can be repeated after a crash. */
-export async function setAside(dataDir: string): Promise<string> {
+export async function setAside(dataDir: string, nowMs: number): Promise<string> {
   const root = resolve(dataDir);
-  const target = join(root, `before-${new Date().toISOString().replaceAll(/[-:.]/g, "")}`);
+  const target = join(root, `before-${new Date(nowMs).toISOString().replaceAll(/[-:.]/g, "")}`);
   await mkdir(target);
   for (const name of await readdir(root)) {
     if (!isDataFile(name) || clusterFileNames.includes(name)) continue;

@@ -1,6 +1,7 @@
 import type { ClientHttp2Stream } from "node:http2";
+import type { Clock } from "@corvo/protocol";
 
-/** Below those of nghttp2, which are 1,000 and 33. Node 20 has no option for them. */
+/** Below those of nghttp2, which are 1,000 and 33. */
 const resetsBurst = 800;
 const msPerReset = 1000 / 25;
 
@@ -10,15 +11,17 @@ const msPerReset = 1000 / 25;
  */
 export class ResetAllowance {
   #open = 0;
-  /** When past resets count no more, as `performance.now()`. */
+  /** The monotonic time at which past resets no longer count. */
   #forgottenMs = 0;
+
+  constructor(private readonly clock: Clock) {}
 
   get isIdle(): boolean {
     return this.#open === 0;
   }
 
   get hasRoom(): boolean {
-    return this.#open + Math.max(0, this.#forgottenMs - performance.now()) / msPerReset < resetsBurst;
+    return this.#open + Math.max(0, this.#forgottenMs - this.clock.monotonicMs()) / msPerReset < resetsBurst;
   }
 
   add(stream: ClientHttp2Stream): void {
@@ -26,7 +29,7 @@ export class ResetAllowance {
     stream.once("close", () => {
       this.#open--;
       if (stream.rstCode !== 0 || stream.aborted || !stream.readableEnded)
-        this.#forgottenMs = Math.max(this.#forgottenMs, performance.now()) + msPerReset;
+        this.#forgottenMs = Math.max(this.#forgottenMs, this.clock.monotonicMs()) + msPerReset;
     });
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { type Clock, sleep } from "@corvo/protocol";
 
 const pauseMs = 5;
 const looksMax = 20;
@@ -7,7 +7,10 @@ const looksMax = 20;
 export class SharedPoll {
   private running: Promise<void> | undefined;
 
-  constructor(private readonly value: () => unknown) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly value: () => unknown,
+  ) {}
 
   /** Resolves when the value has changed, and after 100 ms at the latest. */
   changed(): Promise<void> {
@@ -17,7 +20,7 @@ export class SharedPoll {
   private async poll(): Promise<void> {
     const before = this.value();
     for (let looks = 0; looks < looksMax; looks++) {
-      await delay(pauseMs);
+      await sleep(this.clock, pauseMs);
       if (this.value() !== before) break;
     }
     this.running = undefined;

@@ -1,5 +1,5 @@
+import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
-import { nodeClock } from "../startup/node-platform.js";
 import { isReachable } from "./status.js";
 
 test.each([
@@ -7,7 +7,8 @@ test.each([
   ["was just heard, and its process has ended since", 0, false, false],
   ["is silent on open connections", 2000, true, false],
 ])("a member that %s", (_, agoMs, isConnected, reachable) => {
-  const heardMs = nodeClock.monotonicMs() - agoMs;
+  const clock = new ManualClock();
+  const heardMs = clock.monotonicMs() - agoMs;
   const peers = { heardMs: () => heardMs, isConnected: () => isConnected };
-  expect(isReachable({ self: { id: 1 }, peers } as never, 2)).toBe(reachable);
+  expect(isReachable({ self: { id: 1 }, peers, clock } as never, 2)).toBe(reachable);
 });

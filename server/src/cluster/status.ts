@@ -3,7 +3,6 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ClusterNodeSchema, LeaderChangeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
-import { nodeClock } from "../startup/node-platform.js";
 import type { GroupFacts, MemberInGroup } from "./in-group.js";
 import type { Membership } from "./membership.js";
 import { programOf } from "./new-member.js";
@@ -12,9 +11,9 @@ import { programOf } from "./new-member.js";
 const reachableMs = 2000;
 
 /** Whether this node is connected with a member and heard it within the last 2 s. A process that has ended does not count for a moment longer. */
-export function isReachable({ self, peers }: Pick<Membership, "self" | "peers">, id: number): boolean {
+export function isReachable({ self, peers, clock }: Pick<Membership, "self" | "peers" | "clock">, id: number): boolean {
   if (id === self.id) return true;
-  return peers.isConnected(id) && nodeClock.monotonicMs() - peers.heardMs(id) < reachableMs;
+  return peers.isConnected(id) && clock.monotonicMs() - peers.heardMs(id) < reachableMs;
 }
 
 /** Whether something is true of the member with this name in the groups of all shards. */
@@ -27,12 +26,12 @@ function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (membe
 
 /** The members, for the status: what they are in all shards. `state`: of this node. */
 export function memberRows(
-  group: Pick<Group, "membership" | "shards" | "options" | "replica" | "reports">,
+  group: Pick<Group, "membership" | "shards" | "clock" | "options" | "replica" | "reports">,
   state: string,
 ): MessageInitShape<typeof ClusterNodeSchema>[] {
   const { membership, options, reports } = group;
   const [{ raft }] = group.shards;
-  const own = reports.ofSelf(group.replica.engine.appliedIndex, nodeClock.nowMs());
+  const own = reports.ofSelf(group.replica.engine.appliedIndex, group.clock.nowMs());
   const members = membership?.members.all() ?? [];
   // Alone, or without a copy of the state yet.
   if (membership === undefined || members.length === 0) {
@@ -59,20 +58,21 @@ export function memberRows(
 /** Since when the leader leads. Undefined: there is none. */
 export function leaderSince({
   membership,
+  clock,
   shards: [{ raft }],
-}: Pick<Group, "membership" | "shards">): Timestamp | undefined {
-  const { sinceMs } = membership?.elections ?? {};
-  if (sinceMs !== undefined) return timestamp(Math.round(nodeClock.nowMs() - nodeClock.monotonicMs() + sinceMs));
-  // A node without a port for others leads from its start on.
-  return raft.role === "leader" ? timestamp(Math.round(performance.timeOrigin)) : undefined;
+}: Pick<Group, "membership" | "clock" | "shards">): Timestamp | undefined {
+  // A node without a port for others has led since its process started, which is at the monotonic time 0.
+  const sinceMs = membership?.elections.sinceMs ?? (raft.role === "leader" ? 0 : undefined);
+  return sinceMs === undefined ? undefined : timestamp(Math.round(clock.nowMs() - clock.monotonicMs() + sinceMs));
 }
 
 /** Changes of the leader, newest first. */
 export function leaderChanges({
   membership,
-}: Pick<Group, "membership">): MessageInitShape<typeof LeaderChangeSchema>[] {
+  clock,
+}: Pick<Group, "membership" | "clock">): MessageInitShape<typeof LeaderChangeSchema>[] {
   if (membership === undefined) return [];
-  const aheadMs = nodeClock.nowMs() - nodeClock.monotonicMs();
+  const aheadMs = clock.nowMs() - clock.monotonicMs();
   return membership.elections.changes.map(({ leader, atMs, gapMs }) => ({
     leaderId: membership.members.all().find(({ id }) => id === leader)?.name ?? "",
     at: timestamp(Math.round(aheadMs + atMs)),

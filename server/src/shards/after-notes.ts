@@ -1,4 +1,4 @@
-import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { type Clock, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import { internalCommand, type Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
@@ -25,6 +25,7 @@ export class AfterNotes {
   constructor(
     private readonly parts: readonly Replica[],
     private readonly couriers: readonly Pick<Courier, "delivered">[],
+    private readonly clock: Clock,
   ) {}
 
   /** The reply for a command that these shards execute. */
@@ -46,9 +47,9 @@ export class AfterNotes {
   private afterSweep(shard: number, reply: Reply): Reply {
     const part = this.parts[shard];
     const answer = async (bytes: Uint8Array, granted: number): Promise<void> => {
-      const untilMs = performance.now() + sweepMsMax;
+      const untilMs = this.clock.monotonicMs() + sweepMsMax;
       await undefined; // the entry of the command frees the first ones after its answer
-      while (part.engine.isSweeping && performance.now() < untilMs)
+      while (part.engine.isSweeping && this.clock.monotonicMs() < untilMs)
         if (isRefusal(await part.call(internalCommand(Verb.TICK)))) break;
       reply.answer(bytes, granted);
     };

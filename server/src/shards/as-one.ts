@@ -28,6 +28,7 @@ export interface AsOne
 export async function asOne(shards: Shards, options: ServerOptions, log: Log): Promise<AsOne> {
   if (shards.length === 1) return onlyOne(shards[0]);
   const [{ membership }] = shards;
+  const { clock } = options;
   const engines = shards.map((shard) => shard.replica.engine);
   const events = new ShardedEvents(
     engines.map((one) => one.events),
@@ -36,8 +37,10 @@ export async function asOne(shards: Shards, options: ServerOptions, log: Log): P
   );
   const engine = new ShardedEngine(engines, events);
   const replicas = shards.map((shard) => shard.replica);
-  const keys = new IdempotencyKeys(replicas, shards);
-  const couriers = replicas.map((_, source) => new Courier(replicas, source, () => cluster?.leads !== false, keys));
+  const keys = new IdempotencyKeys(replicas, shards, clock);
+  const couriers = replicas.map(
+    (_, source) => new Courier(replicas, source, () => cluster?.leads !== false, keys, clock),
+  );
   const begin = async (): Promise<void> => {
     // A stop may have come between a change of the settings and the last copy.
     const refusal = await shareSettings(shards[0].replica.engine, replicas);
@@ -49,14 +52,17 @@ export async function asOne(shards: Shards, options: ServerOptions, log: Log): P
   const cluster = membership && new ShardedCluster(membership, memberships, begin);
   if (cluster === undefined) await begin();
   else cluster.follow();
-  const loads = new ShardLoads(engines.map((one) => one.events));
-  const spread = cluster && spreadLeaders(memberships, loads, log);
+  const loads = new ShardLoads(
+    engines.map((one) => one.events),
+    clock,
+  );
+  const spread = cluster && spreadLeaders(memberships, loads, log, clock);
   const views = shards.flatMap((shard) => shard.view ?? []);
   const archive = new ShardedArchive(
     shards.map((shard) => shard.archive),
     engines,
   );
-  const replica = new ShardedReplica(shards, engine, archive, couriers, keys);
+  const replica = new ShardedReplica(shards, engine, archive, couriers, keys, clock);
   return {
     replica,
     atLeader: replica,

@@ -21,7 +21,7 @@ export function dividedBulk(place: Places, { body }: Command): Destination {
   const text = (start: number, end: number): string => Buffer.from(body.subarray(start, end)).toString();
   const blocks = Array.from({ length: r.blocksCount }, (_, i) => body.slice(r.blocksStart[i], r.blocksEnd[i]));
   const common = {
-    id: `bulk_${Date.now().toString(36)}_${randomBytes(6).toString("hex")}`,
+    id: `bulk_${place.clock.nowMs().toString(36)}_${randomBytes(6).toString("hex")}`,
     action: text(r.actionStart, r.actionEnd),
     queue: text(r.queueStart, r.queueEnd),
     priority: text(r.priorityStart, r.priorityEnd),

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from "node:timers/promises";
+import { sleep } from "@corvo/protocol";
 import type { Cluster, Leader } from "../cluster/cluster.js";
 import type { InGroup } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
@@ -13,7 +13,8 @@ const pauseMs = 25;
 export class ShardedCluster implements Cluster {
   /** This node leads the first shard, and its state of all shards contains what was acknowledged before. */
   private isComplete = false;
-  private leading = 0;
+  /** Identifies the current period of leadership. It is undefined while this node does not lead. */
+  private leading: symbol | undefined;
   private isStopped = false;
 
   /** `begin`: called each time when this node begins to answer calls. Rejects if it cannot yet. */
@@ -26,13 +27,13 @@ export class ShardedCluster implements Cluster {
   /** Call it after each entry that the first shard has applied. */
   follow(): void {
     const leads = this.first.leads && !this.isStopped;
-    if (leads === this.leading > 0) return;
+    if (leads === (this.leading !== undefined)) return;
     this.isComplete = false;
-    this.leading = leads ? performance.now() : 0;
-    if (leads) void this.prepare(this.leading);
+    this.leading = leads ? Symbol() : undefined;
+    if (this.leading !== undefined) void this.prepare(this.leading);
   }
 
-  private async prepare(leading: number): Promise<void> {
+  private async prepare(leading: symbol): Promise<void> {
     while (this.leading === leading) {
       const isReady =
         (await this.confirm(confirmMs)) &&
@@ -44,7 +45,7 @@ export class ShardedCluster implements Cluster {
         this.isComplete = true;
         return;
       }
-      await delay(pauseMs, undefined, { ref: false });
+      await sleep(this.clock, pauseMs);
     }
   }
 
@@ -54,6 +55,9 @@ export class ShardedCluster implements Cluster {
     this.follow();
   }
 
+  get clock() {
+    return this.first.clock;
+  }
   get http() {
     return this.first.http;
   }
@@ -74,12 +78,12 @@ export class ShardedCluster implements Cluster {
   }
 
   async whenLeader(timeoutMs: number, isWanted = () => true): Promise<Leader | undefined> {
-    const untilMs = performance.now() + timeoutMs;
+    const untilMs = this.clock.monotonicMs() + timeoutMs;
     for (;;) {
-      const leader = await this.first.whenLeader(untilMs - performance.now(), isWanted);
+      const leader = await this.first.whenLeader(untilMs - this.clock.monotonicMs(), isWanted);
       if (leader === undefined || !this.first.leads || this.isComplete) return leader;
-      if (performance.now() >= untilMs || !isWanted()) return undefined;
-      await delay(pauseMs);
+      if (this.clock.monotonicMs() >= untilMs || !isWanted()) return undefined;
+      await sleep(this.clock, pauseMs);
     }
   }
 

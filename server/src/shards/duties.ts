@@ -1,7 +1,7 @@
 import type { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeNotesCommand, encodeNotesDeliveredCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { type Clock, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import { internalCommand } from "@corvo/replica";
 import type { IdempotencyKeys } from "./idempotency-keys.js";
@@ -19,7 +19,7 @@ const deliveredMsMax = 10_000;
 export class Courier {
   private running: Promise<void> | undefined;
   private holds = 0;
-  private timer: NodeJS.Timeout | undefined;
+  private cancelRetry: (() => void) | undefined;
   private isStopped = false;
   /** Those who wait until this note is delivered. */
   private waiting: { serial: number; resolve: (isDelivered: boolean) => void }[] = [];
@@ -29,12 +29,13 @@ export class Courier {
     private readonly source: number,
     private readonly isHere: () => boolean,
     private readonly keys: Pick<IdempotencyKeys, "bring">,
+    private readonly clock: Clock,
   ) {}
 
   /** The shard has applied an entry. */
   wake(): void {
     this.tellWaiting();
-    if (this.running !== undefined || this.isHeld || this.timer !== undefined) return;
+    if (this.running !== undefined || this.isHeld || this.cancelRetry !== undefined) return;
     if (this.shards[this.source].engine.noteSerials.newest !== 0) this.running = this.run();
   }
 
@@ -63,14 +64,14 @@ export class Courier {
       const one = {
         serial: newest,
         resolve: (isDelivered: boolean) => {
-          clearTimeout(timer);
+          cancelTimer();
           resolve(isDelivered);
         },
       };
-      const timer = setTimeout(() => {
+      const cancelTimer = this.clock.after(deliveredMsMax, () => {
         this.waiting = this.waiting.filter((other) => other !== one);
         resolve(false);
-      }, deliveredMsMax);
+      });
       this.waiting.push(one);
       this.wake();
     });
@@ -88,7 +89,7 @@ export class Courier {
 
   stop(): void {
     this.isStopped = true;
-    clearTimeout(this.timer);
+    this.cancelRetry?.();
     this.tellWaiting();
   }
 
@@ -103,10 +104,10 @@ export class Courier {
     }
     this.running = undefined;
     if (refusal === undefined || this.isStopped) return;
-    this.timer = setTimeout(() => {
-      this.timer = undefined;
+    this.cancelRetry = this.clock.after(againMs, () => {
+      this.cancelRetry = undefined;
       this.wake();
-    }, againMs);
+    });
   }
 
   private async deliver(waiting: { target: number; first: number; notes: Uint8Array[] }): Promise<Refusal | undefined> {

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { nodeRequestIdPrefix } from "@corvo/protocol";
+import { type Clock, nodeRequestIdPrefix } from "@corvo/protocol";
 import { accessLost, type Command, type FetchReply, type WaitingFetch } from "@corvo/replica";
 import { requestOf } from "./query.js";
 import type { Shard } from "./shard.js";
@@ -34,8 +34,9 @@ export function fetchFromShards(
   onSleep: (waiting: WaitingFetch) => void,
   /** Waiting fetches that are counted once too often, because they wait in several shards. */
   counted: { twice: number },
+  clock: Clock,
 ): void {
-  const untilMs = performance.now() + waitMs;
+  const untilMs = clock.monotonicMs() + waitMs;
   let wasWoken = false;
 
   const attempt = async (last: boolean): Promise<void> => {
@@ -77,7 +78,7 @@ export function fetchFromShards(
   };
 
   const sleep = (last: boolean): void => {
-    const leftMs = untilMs - performance.now();
+    const leftMs = untilMs - clock.monotonicMs();
     if (last || leftMs <= 0) return reply.none();
     const waits: WaitingFetch[] = [];
     let isOver = false;

@@ -3,7 +3,7 @@ import { Engine, NoteKind } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeNote, encodeNotesCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
+import { EntryWriter, ManualClock, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, outcomeUnknown, Replica, type Reply } from "@corvo/replica";
 import { expect, test } from "vitest";
 import { IdempotencyKeys } from "./idempotency-keys.js";
@@ -66,7 +66,7 @@ function add(node: IdempotencyKeys, shard: number, idempotencyKey = "k"): Promis
 /** The first enqueue of a node is on its way to shard 0. */
 async function onItsWay() {
   const shards = [new Shard(0), new Shard(1)];
-  const node = new IdempotencyKeys(shards, shards);
+  const node = new IdempotencyKeys(shards, shards, new ManualClock());
   const holding = shards[0].holdNext();
   const first = add(node, 0);
   const [command, reply] = await holding;
@@ -113,7 +113,7 @@ test.each([true, false])("a key has one job after an unknown outcome; the comman
 
 test.each([true, false])("a late command of a former leader adds no job; it knows of the next: %s", async (knows) => {
   const { shards, first, command, reply, jobs } = await onItsWay();
-  const id = await add(new IdempotencyKeys(shards, shards), 1);
+  const id = await add(new IdempotencyKeys(shards, shards, new ManualClock()), 1);
   shards[0].serving = !knows;
   shards[0].submit(command, reply);
   expect(await first).toBe(knows ? "NOT_LEADER" : id);
@@ -122,7 +122,7 @@ test.each([true, false])("a late command of a former leader adds no job; it know
 
 test("a copy ends with its key, and the next job replaces the first one in all shards", async () => {
   const shards = [new Shard(0), new Shard(1)];
-  const node = new IdempotencyKeys(shards, shards);
+  const node = new IdempotencyKeys(shards, shards, new ManualClock());
   const first = await add(node, 0);
   shards[1].nowMs += dayMs - 1;
   expect(await add(node, 1)).toBe(first);

@@ -4,7 +4,7 @@ import {
   encodeKeyEpochCommand,
   type KeyCopyInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { type Clock, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import { accessLost, type Command, internalCommand, notLeader, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
@@ -38,13 +38,14 @@ export class IdempotencyKeys {
   constructor(
     private readonly parts: readonly Pick<Replica, "engine" | "serving" | "submit" | "call">[],
     private readonly shards: readonly Pick<Shard, "query">[],
+    private readonly clock: Clock,
   ) {}
 
   /** Executes a command in a shard, at once if it has no keys. */
   submit(shard: number, command: Command, reply: Reply, keys = keysIn(command)): void {
     if (keys.length === 0) return this.parts[shard].submit(command, reply);
     const own = { ...command, body: new Uint8Array(command.body) };
-    const untilMs = performance.now() + patienceMs;
+    const untilMs = this.clock.monotonicMs() + patienceMs;
     void inTurn(this.callers, keys, () => this.runAlone(shard, own, keys, untilMs)).then((answer) => {
       if (isRefusal(answer)) reply.refused(answer);
       else reply.answer(answer.bytes, answer.granted);
@@ -55,7 +56,7 @@ export class IdempotencyKeys {
   async bring(shard: number, command: Command, notes: readonly Uint8Array[]): Promise<Uint8Array | Refusal> {
     const keys = keysInNotes(notes);
     if (keys.length === 0) return this.parts[shard].call(command);
-    const answer = await this.runAlone(shard, command, keys, performance.now() + patienceMs);
+    const answer = await this.runAlone(shard, command, keys, this.clock.monotonicMs() + patienceMs);
     return isRefusal(answer) ? answer : answer.bytes;
   }
 
@@ -65,7 +66,7 @@ export class IdempotencyKeys {
 
   private async runInEpoch(shard: number, command: Command, keys: JobKey[], untilMs: number): Promise<Answer> {
     const { engine } = this.parts[shard];
-    for (let tries = 0; tries < triesMax && performance.now() < untilMs; tries++) {
+    for (let tries = 0; tries < triesMax && this.clock.monotonicMs() < untilMs; tries++) {
       const refusal = this.epoch === engine.keyEpoch ? undefined : await (this.beginning ??= this.beginEpoch());
       if (refusal !== undefined) return refusal;
       const keyEpoch = this.epoch;

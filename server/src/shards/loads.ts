@@ -1,3 +1,4 @@
+import { type Clock, repeat } from "@corvo/protocol";
 import { Pace } from "../cluster/node-reports.js";
 
 const sampleMs = 1000;
@@ -8,22 +9,21 @@ const sampleMs = 1000;
  */
 export class ShardLoads {
   private readonly paces: Pace[];
-  private readonly timer: NodeJS.Timeout;
+  readonly close: () => void;
 
-  constructor(private readonly events: readonly { readonly lastSeq: number }[]) {
+  constructor(
+    private readonly events: readonly { readonly lastSeq: number }[],
+    private readonly clock: Clock,
+  ) {
     this.paces = events.map(() => new Pace());
-    this.timer = setInterval(() => this.sample(), sampleMs);
+    this.close = repeat(clock, sampleMs, () => this.sample());
   }
 
   get perSecond(): number[] {
     return this.paces.map(({ perSecond }) => Math.round(perSecond * 10) / 10);
   }
 
-  close(): void {
-    clearInterval(this.timer);
-  }
-
   private sample(): void {
-    for (const [shard, { lastSeq }] of this.events.entries()) this.paces[shard].seen(lastSeq, performance.now());
+    for (const [shard, { lastSeq }] of this.events.entries()) this.paces[shard].seen(lastSeq, this.clock.monotonicMs());
   }
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ManualClock } from "@corvo/protocol";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
 import { damageIn } from "../cluster/damage.js";
@@ -18,7 +19,12 @@ afterEach(() => rmSync(dataDir, { recursive: true }));
 
 const log = openLog("error", "text");
 const optionsWith = (shards: number) =>
-  ({ dataDir, shards, cluster: { peerBind: { host: "", port: 9000 }, peerAddress: "" } }) as unknown as ServerOptions;
+  ({
+    dataDir,
+    shards,
+    clock: new ManualClock(),
+    cluster: { peerBind: { host: "", port: 9000 }, peerAddress: "" },
+  }) as unknown as ServerOptions;
 
 /** A member of a cluster with three shards. */
 async function makeMember(): Promise<void> {

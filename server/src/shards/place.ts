@@ -3,6 +3,7 @@ import { Presence } from "@corvo/engine";
 import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import {
   type ClientVerb,
+  type Clock,
   clientVerbs,
   commandFlags,
   commandRule,
@@ -36,6 +37,7 @@ export class Places {
 
   constructor(
     readonly engine: ShardedEngine,
+    readonly clock: Clock,
     private readonly replicas: readonly Pick<Replica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
     private readonly located?: ReadonlyMap<number, number>,
@@ -46,12 +48,19 @@ export class Places {
 
   /** For a request that no shard remembers, and whose jobs were just seen: their shards by the sequences in their IDs. */
   knowing(located: ReadonlyMap<number, number>): Places {
-    return new Places(this.engine, this.replicas, this.elsewhere, located);
+    return new Places(this.engine, this.clock, this.replicas, this.elsewhere, located);
   }
 
   /** For the current task, and the jobs that this command names. See `CommandReads`. */
   reading(command: Command): Places {
-    return new Places(this.engine, this.replicas, this.elsewhere, this.located, new CommandReads(this.engine, command));
+    return new Places(
+      this.engine,
+      this.clock,
+      this.replicas,
+      this.elsewhere,
+      this.located,
+      new CommandReads(this.engine, command),
+    );
   }
 
   /** For a read that all items of a command may need. */

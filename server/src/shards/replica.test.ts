@@ -1,6 +1,6 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAckBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, Verb } from "@corvo/protocol";
+import { ManualClock, type Refusal, Verb } from "@corvo/protocol";
 import { internalCommand, notLeader, outcomeUnknown, type Reply } from "@corvo/replica";
 import { expect, test } from "vitest";
 import { IdempotencyKeys } from "./idempotency-keys.js";
@@ -18,13 +18,15 @@ test.each([
       refusal === undefined ? reply.answer(new Uint8Array(0), 0) : reply.refused(refusal),
   }));
   const engine = { hadForeignJobs: false, shardOfLive: () => undefined };
-  const keys = new IdempotencyKeys(parts as never, []);
+  const clock = new ManualClock();
+  const keys = new IdempotencyKeys(parts as never, [], clock);
   const replica = new ShardedReplica(
     parts.map((replica) => ({ replica })) as never,
     engine as never,
     {} as never,
     [],
     keys,
+    clock,
   );
   const w = new Writer(256);
   encodeAckBatchRequest(w, { items: [0, 1].map((seq) => ({ jobId: `job_18ea0fd52f904a40000000000${seq}` })) });

@@ -1,4 +1,4 @@
-import { isRefusal, limits, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
+import { type Clock, isRefusal, limits, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
 import { accessLost, type Command, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import { AfterNotes } from "./after-notes.js";
@@ -72,12 +72,13 @@ export class ShardedReplica implements ReplicaAccess {
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
     private readonly keys: IdempotencyKeys,
+    private readonly clock: Clock,
   ) {
     const parts = shards.map(({ replica }) => replica);
     this.parts = parts;
     this.elsewhere = new Elsewhere(engine, archive);
-    this.afterNotes = new AfterNotes(parts, couriers);
-    this.places = new Places(engine, parts, this.elsewhere);
+    this.afterNotes = new AfterNotes(parts, couriers, clock);
+    this.places = new Places(engine, clock, parts, this.elsewhere);
     this.settings = new SharedSettings(shards[0].replica, parts);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
@@ -283,6 +284,7 @@ export class ShardedReplica implements ReplicaAccess {
       reply,
       onSleep,
       this.counted,
+      this.clock,
     );
   }
 

@@ -1,4 +1,4 @@
-import type { Clock } from "@corvo/protocol";
+import { type Clock, repeat } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
 import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
 import type { LogCounters, Storage } from "@corvo/storage";
@@ -54,7 +54,7 @@ export class Shard {
   private readonly clock: Clock;
   /** It is created when the first bulk task may have to run. */
   bulk: BulkRunner | undefined;
-  private readonly timer: NodeJS.Timeout;
+  private readonly stopDiskCheck: () => void;
 
   constructor(
     readonly stores: Storage,
@@ -72,7 +72,7 @@ export class Shard {
     if (options.shards > 1) replica.router = this.toLeader;
     this.log = log;
     this.clock = options.clock;
-    this.timer = setInterval(diskCheck(stores, log), diskCheckMs);
+    this.stopDiskCheck = repeat(options.clock, diskCheckMs, diskCheck(stores, log));
   }
 
   get isDiskFull(): boolean {
@@ -131,6 +131,6 @@ export class Shard {
 
   close(): void {
     this.bulk?.stop();
-    clearInterval(this.timer);
+    this.stopDiskCheck();
   }
 }

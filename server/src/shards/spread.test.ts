@@ -1,13 +1,16 @@
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { setImmediate } from "node:timers/promises";
+import { ManualClock } from "@corvo/protocol";
+import { beforeEach, expect, test } from "vitest";
 import { inGroupOf } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
-import { nodeClock } from "../startup/node-platform.js";
 import { ShardLoads } from "./loads.js";
 import { spreadLeaders } from "./spread.js";
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+let clock: ManualClock;
+beforeEach(() => {
+  clock = new ManualClock();
+});
 
 /** One shard as node a sees it, which leads it. Node c has the faults. */
 function shardOf(shard: number, asked: string[]) {
@@ -15,12 +18,13 @@ function shardOf(shard: number, asked: string[]) {
   const self = { id: 1, name: "a" };
   const membership = {
     takesWrites: true,
+    clock,
     file: {},
     mender: {},
     self,
     leader: self,
     whenLeader: async () => self,
-    peers: { heardMs: () => nodeClock.monotonicMs(), isConnected: (id: number) => id !== 3 || c.answers },
+    peers: { heardMs: () => clock.monotonicMs(), isConnected: (id: number) => id !== 3 || c.answers },
     reports: { isBehind: (id: number) => id === 3 && c.behind },
     health: { mayLead: true, otherMayLead: (id: number) => id !== 3 || c.mayLead },
     members: {
@@ -41,9 +45,12 @@ function cluster(count = 4) {
   const asked: string[] = [];
   const shards = Array.from({ length: count }, (_, shard) => shardOf(shard, asked));
   const memberships = shards.map(({ membership }) => inGroupOf(membership as unknown as Membership, {} as never));
-  spreadLeaders(memberships, { perSecond: shards.map(() => 0) }, { info() {}, debug() {} } as unknown as Log);
+  spreadLeaders(memberships, { perSecond: shards.map(() => 0) }, { info() {}, debug() {} } as unknown as Log, clock);
   const askedWithin = async (seconds: number): Promise<string[]> => {
-    await vi.advanceTimersByTimeAsync(seconds * 1000);
+    for (let step = 0; step < 4 * seconds; step++) {
+      clock.advance(250);
+      await setImmediate();
+    }
     return asked.splice(0);
   };
   return { shards, askedWithin };
@@ -83,10 +90,10 @@ test("a node that does not take over is asked less and less often", async () => 
 
 test("a load is the events of about the last 10 s", () => {
   const events = [{ lastSeq: 9000 }, { lastSeq: 0 }];
-  const loads = new ShardLoads(events);
+  const loads = new ShardLoads(events, clock);
   for (let second = 0; second <= 10; second++) {
     events[1].lastSeq += 1000;
-    vi.advanceTimersByTime(1000);
+    clock.advance(1000);
   }
   expect(loads.perSecond).toEqual([0, 632.1]);
 });

@@ -1,3 +1,4 @@
+import { type Clock, repeat } from "@corvo/protocol";
 import type { GroupFacts, InGroup } from "../cluster/in-group.js";
 import type { Log } from "../log.js";
 import type { Closable } from "../startup/closers.js";
@@ -14,6 +15,7 @@ export function spreadLeaders(
   memberships: readonly InGroup[],
   loads: Pick<ShardLoads, "perSecond">,
   log: Log,
+  clock: Clock,
 ): Closable {
   const plan = new SpreadPlan();
   let isMoving = false;
@@ -21,17 +23,17 @@ export function spreadLeaders(
     isMoving = true;
     const refusal = await memberships[shard].moveLeader(to);
     isMoving = false;
-    if (refusal?.reason !== "UNAVAILABLE") plan.tried(shard, performance.now());
+    if (refusal?.reason !== "UNAVAILABLE") plan.tried(shard, clock.monotonicMs());
     const facts = { shard, from: shards[shard].leader, to, events_per_second: shards[shard].load };
     if (refusal === undefined) log.info("moved the leader of a shard to spread the load", facts);
     else log.debug("the leader of a shard was not moved", { ...facts, reason: refusal.message });
   };
-  const timer = setInterval(() => {
+  const close = repeat(clock, checkMs, () => {
     const layout = isMoving ? undefined : layoutOf(memberships, loads.perSecond);
-    const move = plan.next(layout, performance.now());
+    const move = plan.next(layout, clock.monotonicMs());
     if (layout !== undefined && move !== undefined) void carryOut(move, layout);
-  }, checkMs);
-  return { close: () => clearInterval(timer) };
+  });
+  return { close };
 }
 
 /** Undefined: another node decides, or leaders must stay where they are. */

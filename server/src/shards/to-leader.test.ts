@@ -6,8 +6,10 @@ import { AckBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, notLeader, outcomeUnknown, type Reply } from "@corvo/replica";
 import { expect, onTestFinished, test } from "vitest";
+import { runningClock } from "../../test/running-clock.js";
 import { ToLeader } from "./to-leader.js";
 
+const clock = runningClock();
 const plain = internalCommand(Verb.ENQUEUE);
 const withId = { ...plain, requestHash: new Uint8Array(16) };
 
@@ -21,7 +23,7 @@ function leaving(refusals: Refusal[], whenLeader = async () => {}): ToLeader {
     execute: (_: Command, reply: Reply) => reply.refused(refusals.shift()!),
     check: async () => refusals.shift(),
   };
-  return new ToLeader({ http: { on: () => {} }, whenLeader } as never, replica, 2);
+  return new ToLeader({ clock, http: { on: () => {} }, whenLeader } as never, replica, 2);
 }
 
 const reasonFrom = (router: ToLeader, command: Command): Promise<string> =>
@@ -71,7 +73,7 @@ async function following(executed: number[], clients: (string | undefined)[] = [
   const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   onTestFinished(async () => {
     session.close();
-    await once(server.close(), "close");
+    await new Promise((resolve) => server.close(resolve));
   });
   const on = (path: string, serve: (stream: ServerHttp2Stream) => void) =>
     server.on("stream", (stream: ServerHttp2Stream, headers) => headers[":path"] === path && serve(stream));
@@ -82,9 +84,9 @@ async function following(executed: number[], clients: (string | undefined)[] = [
     reply.answer(Uint8Array.of(8, 1), 0); // one job is acknowledged
   };
   const engine = { appliedIndex: 0 };
-  new ToLeader({ http: { on } } as never, { serving: true, engine, execute } as never, 2);
+  new ToLeader({ clock, http: { on } } as never, { serving: true, engine, execute } as never, 2);
   const http = { on: () => {}, request: (_: string, headers: object) => session.request({ ...headers }) };
-  return new ToLeader({ http, whenLeader: async () => ({}) } as never, { serving: false, engine } as never, 2);
+  return new ToLeader({ clock, http, whenLeader: async () => ({}) } as never, { serving: false, engine } as never, 2);
 }
 
 const acks = { ...internalCommand(Verb.ACK_BATCH), body: Uint8Array.of(1, 2, 3) };

@@ -1,6 +1,5 @@
 import type { ServerHttp2Stream } from "node:http2";
-import { setTimeout as delay } from "node:timers/promises";
-import { commandFlags, EntryReader, EntryWriter, isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { commandFlags, EntryReader, EntryWriter, isRefusal, type Refusal, sleep, Verb } from "@corvo/protocol";
 import {
   accessLost,
   type Command,
@@ -68,7 +67,7 @@ export class ToLeader implements Router {
   private readonly sent = { commands: 0, bytes: 0 };
 
   constructor(
-    private readonly membership: Pick<Membership, "http" | "whenLeader">,
+    private readonly membership: Pick<Membership, "clock" | "http" | "whenLeader">,
     private readonly replica: Pick<Replica, "serving" | "execute" | "check"> & {
       engine: Pick<Replica["engine"], "appliedIndex">;
     },
@@ -112,7 +111,13 @@ export class ToLeader implements Router {
 
   private start(command: Command, way: Item["way"], done: Item["done"]): void {
     const own = { ...command, body: command.body.slice() };
-    const item = { command: own, way, untilMs: performance.now() + patienceMs, mayHaveRun: false, done };
+    const item = {
+      command: own,
+      way,
+      untilMs: this.membership.clock.monotonicMs() + patienceMs,
+      mayHaveRun: false,
+      done,
+    };
     if (accessVerbs.has(command.verb)) void this.perform(own, way).then(done);
     else if (this.replica.serving) void this.executeHere(item);
     else this.send(item);
@@ -155,8 +160,8 @@ export class ToLeader implements Router {
   }
 
   private async deliver(items: readonly Item[]): Promise<void> {
-    for (let left = items; left.length > 0; await delay(pauseMs)) {
-      const leftMs = left[0].untilMs - performance.now();
+    for (let left = items; left.length > 0; await sleep(this.membership.clock, pauseMs)) {
+      const leftMs = left[0].untilMs - this.membership.clock.monotonicMs();
       const leader = leftMs > 0 ? await this.membership.whenLeader(leftMs) : undefined;
       if (leader === undefined) return left.forEach((item) => void end(item, notLeader()));
       left = left.filter(mayGoOn);
@@ -195,11 +200,11 @@ export class ToLeader implements Router {
   private whenApplied(index: number): Promise<void> {
     if (this.replica.engine.appliedIndex >= index) return Promise.resolve();
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, patienceMs);
+      const cancelTimer = this.membership.clock.after(patienceMs, resolve);
       this.waiting.push({
         index,
         resolve: () => {
-          clearTimeout(timer);
+          cancelTimer();
           resolve();
         },
       });

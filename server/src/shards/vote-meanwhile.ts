@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { repeat } from "@corvo/protocol";
 import { misdirected } from "@corvo/transport";
 import { readClusterFile } from "../cluster/cluster-file.js";
 import { mustRejoin, openMembership } from "../cluster/place.js";
@@ -31,13 +32,13 @@ interface Waiting {
 export async function votingMeanwhile<T>(finding: Promise<T>, waiting: Waiting): Promise<T> {
   const voters = new Closers();
   let opening = Promise.resolve();
-  const timer = setTimeout(() => {
+  const cancelTimer = waiting.options.clock.after(patienceMs, () => {
     opening = openVoters(voters, waiting);
-  }, patienceMs);
+  });
   try {
     return await finding;
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
     await opening;
     await voters.close();
   }
@@ -80,8 +81,8 @@ async function openVoter(
   void membership.mustReopen.then(() => stop(new Error("it got a copy of the state")));
   const opened = await startReplica(stores, await compileCore(), options, log, stop, membership);
   voter.add({ close: opened.stop });
-  const timer = setInterval(() => {
+  const close = repeat(options.clock, handOverMs, () => {
     if (membership.leads) void membership.members.handOver();
-  }, handOverMs);
-  voter.add({ close: () => clearInterval(timer) });
+  });
+  voter.add({ close });
 }

@@ -169,7 +169,6 @@ export class WebhookDeliverer {
     const { engine } = this.o;
     if (engine.lastDeliverySerial > this.seenSerial) {
       const pending = engine.webhookPending(this.seenSerial);
-      this.readHooks(); // a shard in another thread may have got one since it told its version
       for (const { serial, webhook, jobSeq, attempts } of pending) {
         this.seenSerial = serial;
         const hook = this.hooks.get(webhook);

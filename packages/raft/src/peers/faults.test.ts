@@ -1,19 +1,16 @@
 import { beforeAll, expect, test } from "vitest";
+import { scaled, seeds } from "../../../../tools/scale.js";
 import { bytes, type Machine, text } from "../../test/support/cluster.js";
 import { coreModule } from "../../test/support/core.js";
 import { PeerCluster } from "../../test/support/peer-cluster.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 const ids = [1, 2, 3];
-// Another seed: CORVO_SEED=7 CORVO_SECONDS=600 npx vitest run packages/raft/src/peers/faults.test.ts
-const seconds = Number(process.env.CORVO_SECONDS ?? 40);
-const seeds = process.env.CORVO_SEED ? [Number(process.env.CORVO_SEED)] : [1, 2, 3, 4, 5, 6];
-
-/** Leaders that were elected in all runs. */
-let elections = 0;
+const seconds = 40;
+const fixedSeeds = scaled([1, 2], [1, 2, 3, 4, 5, 6]);
 
 /** Fails when two members lead in one term, or when an index is delivered with two contents. */
 function watchSafety(cluster: PeerCluster): { delivered: Map<number, string>; terms: Map<number, number> } {
@@ -56,7 +53,8 @@ function breakThings(cluster: PeerCluster, until: { healed: boolean }): void {
   next();
 }
 
-test.each(seeds)("faults lose nothing, and afterwards all goes on (CORVO_SEED=%i)", async (seed) => {
+/** Runs one schedule of faults, heals them and checks the result. Returns the number of elections. */
+async function runFaults(seed: number): Promise<number> {
   const cluster = await PeerCluster.startedOverLinks(ids, seed);
   const { clock, random, machines } = cluster;
   cluster.links.delayMsMax = 10;
@@ -80,10 +78,20 @@ test.each(seeds)("faults lose nothing, and afterwards all goes on (CORVO_SEED=%i
   for (const { state, fatal } of machines) expect([state, fatal]).toEqual([leader.state, undefined]);
   const values = [...delivered.entries()].sort(([a], [b]) => a - b).map(([, content]) => content.split("/")[1]);
   expect(leader.state).toEqual(values.filter((value) => value !== ""));
-  elections += terms.size;
-  if (process.env.CORVO_SEED === undefined) expect(leader.state.length).toBeGreaterThan(proposed / 4);
-});
+  if (fixedSeeds.includes(seed)) expect(leader.state.length).toBeGreaterThan(proposed / 4);
+  return terms.size;
+}
 
-test.runIf(seeds.length > 1)("the faults did happen: leaders changed in most runs", () => {
-  expect(elections).toBeGreaterThan(seeds.length * 2);
+test("broken connections and restarts lose nothing, and the cluster works afterwards", async () => {
+  const elections: number[] = [];
+  for (const seed of seeds(fixedSeeds))
+    elections.push(
+      await runFaults(seed).catch((cause) => {
+        throw new Error(`To reproduce this: CORVO_SEED=${seed} npx vitest run packages/raft/src/peers/faults.test.ts`, {
+          cause,
+        });
+      }),
+    );
+  // If leaders did not change, the runs prove nothing.
+  if (elections.length > 1) expect(elections.reduce((sum, count) => sum + count)).toBeGreaterThan(2 * elections.length);
 });

@@ -1,6 +1,7 @@
 import { PeerFrame, PeerLane } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { seedOr } from "../../../../tools/scale.js";
 import { BadFrame, bodyBytesMax, FrameReader, frameHead, limitOf } from "./frame.js";
 
 const readAll = (reader: FrameReader, parts: readonly Uint8Array[]) => parts.flatMap((part) => [...reader.read(part)]);
@@ -19,6 +20,7 @@ describe("frames", () => {
         expect(readAll(onLane(PeerLane.LOG), parts)).toEqual(sent);
       }),
       { seed: 1 },
+      { seed: seedOr(1) },
     );
   });
 

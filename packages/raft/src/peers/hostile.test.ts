@@ -14,7 +14,7 @@ import type { Link } from "./links.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 const ids = [1, 2, 3];
 /** A member by its HELLO that sends what no member sends. */

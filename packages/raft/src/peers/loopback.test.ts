@@ -1,5 +1,5 @@
-import type { Clock } from "@corvo/protocol";
 import { beforeAll, expect, test } from "vitest";
+import { runningClock } from "../../../../server/test/running-clock.js";
 import { bytes, type Machine } from "../../test/support/cluster.js";
 import { coreModule } from "../../test/support/core.js";
 import { PeerCluster } from "../../test/support/peer-cluster.js";
@@ -8,17 +8,9 @@ import { TlsLinks } from "./tls-links.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
-const clock: Clock = {
-  nowMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
-  after(delayMs, run) {
-    const timer = setTimeout(run, Math.ceil(delayMs));
-    return () => clearTimeout(timer);
-  },
-  soon: (run) => void setImmediate(run),
-};
+const clock = runningClock();
 
 /** Real nodes on real connections of this machine, in real time. */
 class LoopbackCluster extends PeerCluster {

@@ -9,7 +9,7 @@ import { encodeFrame } from "../message.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 const ids = [1, 2, 3];
 const othersOf = ({ id }: Machine) => ids.filter((other) => other !== id);
