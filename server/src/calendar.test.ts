@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { proving } from "../../tools/scale.js";
 import { calendar, calendarFault } from "./calendar.js";
 import { offsetMs } from "./local-time.js";
 
@@ -87,25 +88,21 @@ test.each([
 });
 
 const hourMs = 3_600_000;
-const zones = [
-  "Europe/Madrid",
-  "Europe/Dublin",
-  "America/New_York",
-  "America/St_Johns",
-  "America/Havana",
-  "America/Santiago",
-  "America/Nuuk",
-];
-zones.push(
-  "Africa/Cairo",
-  "Africa/Casablanca",
-  "Antarctica/Troll",
-  "Asia/Beirut",
-  "Asia/Kathmandu",
-  "Australia/Lord_Howe",
-  "Pacific/Chatham",
-  "UTC",
-);
+/** Their clocks change at night, at midnight, by two hours and by half an hour. The proof adds more zones. */
+const zones = ["Europe/Madrid", "America/Havana", "America/Santiago", "Antarctica/Troll", "Australia/Lord_Howe"];
+if (proving)
+  zones.push(
+    "Europe/Dublin",
+    "America/New_York",
+    "America/St_Johns",
+    "America/Nuuk",
+    "Africa/Cairo",
+    "Africa/Casablanca",
+    "Asia/Beirut",
+    "Asia/Kathmandu",
+    "Pacific/Chatham",
+    "UTC",
+  );
 
 /** Where a zone's clocks change within a year, to the minute. */
 function changes(zone: string, fromMs: number): number[] {

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { serve } from "./harness.js";
 
 it("a fresh start and a full apply queue are logged in the runbook's words", async () => {
-  const server = await serve({ "raft-max-pending": "16" });
+  const server = await serve({ "read-view": "false", "raft-max-pending": "16" });
   const logged = (text: string): boolean => server.lines.some((line) => line.includes(text));
   expect(logged("recovery prep: no snapshot found; cleared local pebble state")).toBe(true);
   const enqueue = (): Promise<string> =>

@@ -3,7 +3,7 @@ import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read whatever came

@@ -10,7 +10,7 @@ import { refusal } from "./refusal.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 
 describe("gRPC's own services", () => {

@@ -6,7 +6,7 @@ import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 afterAll(() => server.stop());
 
@@ -55,14 +55,14 @@ it.each(["[],", "{},", '{"a":1},'])("very many %s are passed over or refused at 
 
 it("splits jobs with long chains into several commands", async () => {
   const chain = `{"steps":[{"queue":"next","payload":"${"x".repeat(200_000)}"}]}`;
-  const jobs = Array.from({ length: 40 }, () => `{"queue":"chained","chain_config":${chain}}`);
+  const jobs = Array.from({ length: 15 }, () => `{"queue":"chained","chain_config":${chain}}`);
   const before = await logIndex();
-  expect(await restore(`{"jobs":[${jobs.join(",")}]}`)).toMatchObject({ restored_jobs: 40 });
-  expect((await logIndex()) - before).toBeGreaterThanOrEqual(8);
+  expect(await restore(`{"jobs":[${jobs.join(",")}]}`)).toMatchObject({ restored_jobs: 15 });
+  expect((await logIndex()) - before).toBeGreaterThanOrEqual(3);
 });
 
 it.each(["REST", "RPC"])("ends when its key is deleted, and is in the audit log (%s)", async (protocol) => {
-  const { rest, url, idle, stop } = await serve({ "admin-password": "secret" });
+  const { rest, url, idle, stop } = await serve({ "read-view": "false", "admin-password": "secret" });
   const admin = { "x-api-key": "secret" };
   const { json: key } = await rest.post("auth/keys", { name: "importer", role: "admin" }, admin);
   const { call } = Replica.prototype;

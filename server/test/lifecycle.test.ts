@@ -12,7 +12,7 @@ import { type Frame, Stream } from "./lifecycle-stream.js";
 let server: TestServer;
 let rpc: Clients;
 beforeAll(async () => {
-  server = await serve({ "idle-fetch-sleep": "20ms" });
+  server = await serve({ "read-view": "false", "idle-fetch-sleep": "20ms" });
   ({ rpc } = server);
 });
 

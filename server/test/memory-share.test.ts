@@ -1,8 +1,8 @@
 import { beforeAll, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 
-const { call, newKey } = new AuthServer({ "max-memory": "48MiB", "read-view": "false" });
-const job = { queue: "work", payload: "x".repeat(200_000) };
+const { call, newKey } = new AuthServer({ "max-memory": "16MiB", "read-view": "false" });
+const job = { queue: "work", payload: "x".repeat(50_000) };
 let acme: string;
 let beta: string;
 
@@ -29,7 +29,7 @@ it("a worker key of one namespace fills its share of the memory, and others stil
   const bytes = Object.fromEntries(
     json.map((one: { name: string; memory_bytes: number }) => [one.name, one.memory_bytes]),
   );
-  expect(bytes.acme).toBeGreaterThan(added * 200_000);
+  expect(bytes.acme).toBeGreaterThan(added * 50_000);
   const { json: text } = await call("GET", "/metrics", undefined, admin);
   expect(text).toContain(`corvo_namespace_memory_bytes{namespace="acme"} ${bytes.acme}\n`);
   expect(text).toMatch(/^corvo_accepting_jobs 1$/m);

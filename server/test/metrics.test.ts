@@ -84,7 +84,7 @@ it("an idle server's scheduler is not late, and disk and processor are measured"
 });
 
 it("what jobs did is counted over every path", async () => {
-  const server = await serve({ "rate-limit-enabled": "true" });
+  const server = await serve({ "read-view": "false", "rate-limit-enabled": "true" });
   const { rest, rpc } = server;
   await rest.add("mail");
   await rpc.worker.enqueue({ queue: "mail" });
@@ -120,7 +120,7 @@ it("what jobs did is counted over every path", async () => {
 });
 
 it("the log as JSON has stable keys, and neither it nor the metrics know a payload", async () => {
-  const server = await serve({ "log-level": "debug" });
+  const server = await serve({ "read-view": "false", "log-level": "debug" });
   const secret = "s3cr3t-payload";
   const { rest } = server;
   const id = await rest.add("mail", { payload: { secret }, tags: { secret }, unique_key: secret });
@@ -135,7 +135,7 @@ it("the log as JSON has stable keys, and neither it nor the metrics know a paylo
 });
 
 it("--snapshot-threshold: a snapshot is cut after so many log entries", async () => {
-  const server = await serve({ "snapshot-threshold": "50" });
+  const server = await serve({ "read-view": "false", "snapshot-threshold": "50" });
   for (let i = 0; i < 50; i++) await server.rest.add("mail");
   let index = 0;
   while (index === 0) index = (await scrape(server)).value("corvo_raft_snapshot_latest_index");

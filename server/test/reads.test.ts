@@ -166,23 +166,23 @@ it("REST says it of writes and refusals too, and to nobody who may not call", as
     Number((await rest.get(`jobs/${added.json.job_id}?min_index=${index}`)).headers["corvo-log-index"]),
   ).toBeGreaterThanOrEqual(index);
   expect(Number((await rest.post("ack/none")).headers["corvo-log-index"])).toBeGreaterThanOrEqual(index);
-  const closed = await serve({ "admin-password": "secret" });
+  const closed = await serve({ "read-view": "false", "admin-password": "secret" });
   expect((await closed.rest.get("queues")).headers["corvo-log-index"]).toBeUndefined();
   expect((await closed.rest.get("queues", { "x-api-key": "secret" })).headers["corvo-log-index"]).toMatch(/^\d+$/);
 });
 
 it("a page of another origin may read it when its origin is listed", async () => {
-  const listed = await serve({ "cors-origins": "https://example.com" });
+  const listed = await serve({ "read-view": "false", "cors-origins": "https://example.com" });
   const answer = await listed.rest.get("queues", { origin: "https://example.com" });
   expect(answer.headers["access-control-expose-headers"]).toContain("Corvo-Log-Index");
   expect((await listed.rest.get("queues")).headers["access-control-expose-headers"]).toBeUndefined();
 });
 
 it("several jobs at once are at most 16 MiB", async () => {
-  const { rest } = server;
-  const payload = "x".repeat(250_000);
+  const { rest, rpc } = server;
+  const payloadJson = JSON.stringify("x".repeat(250_000));
   const ids: string[] = [];
-  for (let i = 0; i < 70; i++) ids.push(await rest.add("large", { payload }));
+  for (let i = 0; i < 70; i++) ids.push((await rpc.worker.enqueue({ queue: "large", payloadJson })).jobId);
   const some = await rest.post("jobs/bulk-get", { job_ids: ids.slice(0, 60) });
   expect(some.json.jobs.map(({ id }: { id: string }) => id)).toEqual(ids.slice(0, 60));
   const all = await rest.post("jobs/bulk-get", { job_ids: ids });

@@ -23,7 +23,7 @@ async function send({ rpc }: TestServer, frame: object) {
 }
 
 describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
-  const start = () => serve({ "max-memory": "48MiB", "raft-shards": shards, "read-view": "false" });
+  const start = () => serve({ "max-memory": "12MiB", "raft-shards": shards, "read-view": "false" });
 
   it("a request that is repeated while the memory is full gets its first response", async () => {
     const server = await start();

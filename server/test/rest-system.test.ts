@@ -21,7 +21,7 @@ it("requests are logged at debug level only, without their query", async () => {
   const quiet = server.lines.length;
   await rest.get("/healthz");
   expect(server.lines.slice(quiet).filter((line) => line.startsWith("debug request"))).toEqual([]);
-  const debug = await serve({ "log-level": "debug" });
+  const debug = await serve({ "read-view": "false", "log-level": "debug" });
   const { headers } = await debug.rest.post("enqueue?validate_only=true", { queue: "q" });
   const line = debug.lines.find((one) => one.includes(String(headers["x-request-id"])));
   expect(line).toMatch(
@@ -197,7 +197,7 @@ describe("documents", () => {
   });
 
   it("both are gone with --docs-enabled=false", async () => {
-    const plain = await serve({ "docs-enabled": "false" });
+    const plain = await serve({ "read-view": "false", "docs-enabled": "false" });
     for (const path of ["/docs", "/openapi.json"])
       expect([(await plain.rest.get(path)).status, (await plain.rest.get(path)).text]).toEqual([
         404,

@@ -7,7 +7,7 @@ import type { Rest } from "./rest.js";
 let server: TestServer;
 let rest: Rest;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
   ({ rest } = server);
 });
 

@@ -301,7 +301,7 @@ describe("the wire", () => {
       "accept-encoding": "gzip",
     });
     expect(off.headers["content-encoding"] ?? "identity").toBe("identity");
-    const on = await serve({ "no-compression": "false" });
+    const on = await serve({ "read-view": "false", "no-compression": "false" });
     const { compressionGzip } = await import("@connectrpc/connect-node");
     const transport = createConnectTransport({
       baseUrl: on.url,
@@ -320,7 +320,7 @@ describe("the wire", () => {
   });
 
   it("bytes that are no message are the caller's fault on both lanes, compressed or not", async () => {
-    const on = await serve({ "no-compression": "false" });
+    const on = await serve({ "read-view": "false", "no-compression": "false" });
     const { compressionGzip } = await import("@connectrpc/connect-node");
     const { WorkerService, EnqueueRequestSchema } = await import("@corvo/gen/corvo/v1/worker_pb.js");
     const gzip = { acceptCompression: [compressionGzip], sendCompression: compressionGzip, compressMinBytes: 0 };

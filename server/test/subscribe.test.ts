@@ -5,7 +5,7 @@ import { type Clients, clients, serve, type TestServer } from "./harness.js";
 let server: TestServer;
 let rpc: Clients;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
   ({ rpc } = server);
 });
 

@@ -4,7 +4,7 @@ import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serve({ "read-view": "false" });
 });
 
 const facts = {
@@ -57,7 +57,7 @@ test("who names no queue is not listed before it fetches: nobody knows whose it 
 });
 
 test("a worker that waits for jobs is listed and alive, without any heartbeat", async () => {
-  const one = await serve();
+  const one = await serve({ "read-view": "false" });
   const waiting = one.rest.post("fetch", { queues: ["later"], worker_id: "waits", hostname: "h", timeout: 60 });
   await one.whenFetchesWait();
   const [first] = (await one.rest.get("workers")).json;
@@ -107,7 +107,7 @@ test.each([
 });
 
 test("a namespace sees its own workers, under its own queues", async () => {
-  const closed = await serve({ "admin-password": "secret" });
+  const closed = await serve({ "read-view": "false", "admin-password": "secret" });
   const as = (namespace: string) => ({ "x-api-key": "secret", "x-corvo-namespace": namespace });
   await closed.rest.post("namespaces", { name: "acme" }, as("default"));
   await closed.rest.post(
@@ -134,7 +134,7 @@ test("a namespace sees its own workers, under its own queues", async () => {
 });
 
 test("a quiet worker is granted nothing on any path until it is resumed, and a restart does not forget it", async () => {
-  let one = await serve({ "idle-fetch-sleep": "0s" });
+  let one = await serve({ "read-view": "false", "idle-fetch-sleep": "0s" });
   const { dir } = one;
   const order = (what: string, id = "q1") => one.rest.post(`workers/${id}/${what}`, {});
   const fetch = (worker: string, timeout = 1) =>
@@ -169,7 +169,7 @@ test("a quiet worker is granted nothing on any path until it is resumed, and a r
   ).toEqual({ jobs: {}, order: "quiet" });
   expect((await one.rest.get("workers")).json[0]).toMatchObject({ id: "q1", order: "quiet" });
   await one.stop();
-  one = await serve({}, dir);
+  one = await serve({ "read-view": "false" }, dir);
   expect((await one.timeOut(fetch("q1"))).status).toBe(204);
   const resting = fetch("q1", 60);
   await one.whenFetchesWait();
@@ -191,7 +191,7 @@ test("a fetch that comes again gets what it was granted before the order", async
 });
 
 test("an order is for a worker that is there, of the caller's namespace, from an operator, audited, and ends when the worker leaves", async () => {
-  const closed = await serve({ "admin-password": "secret" });
+  const closed = await serve({ "read-view": "false", "admin-password": "secret" });
   const admin = (namespace = "default") => ({ "x-api-key": "secret", "x-corvo-namespace": namespace });
   await closed.rest.post("namespaces", { name: "acme" }, admin());
   const key = async (role: string): Promise<Record<string, string>> => {

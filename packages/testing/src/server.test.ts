@@ -1,11 +1,16 @@
+import { systemClock } from "@corvo/protocol";
 import { defineJob, Worker } from "@corvo/sdk";
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { startServer } from "./server.js";
 
 const mail = defineJob<{ to: string }, string>("mail", { backoff: "fixed", backoffBaseMs: 5000 });
 
+afterEach(() => void vi.restoreAllMocks());
+
 test("the clock stands still, and moves from deadline to deadline", async () => {
   await using server = await startServer();
+  // The server's patience with workers is real time. It must not run out on a slow machine.
+  vi.spyOn(systemClock, "monotonicMs").mockReturnValue(systemClock.monotonicMs());
   const startMs = server.now().getTime();
   const seenAtMs: number[] = [];
   const worker = new Worker(server.client, { signals: false });
@@ -50,6 +55,14 @@ test("a worker that does not finish is named, and its lease ends only when told 
   const { client } = server;
   const { id } = await client.enqueue("slow", {}, { maxAttempts: 1 });
   await client.fetch(["slow"], { leaseSeconds: 30, workerId: "w7" });
+  // The server looks at the workers every millisecond for 5 s. Here each look counts as a second.
+  const { after, monotonicMs } = systemClock;
+  let skippedMs = 0;
+  vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => monotonicMs() + skippedMs);
+  vi.spyOn(systemClock, "after").mockImplementation((delayMs, ...others) => {
+    if (delayMs === 1) skippedMs += 1000;
+    return after(delayMs, ...others);
+  });
   await expect(server.advance(60_000)).rejects.toMatchObject({
     reason: "WRONG_STATE",
     message: expect.stringMatching(new RegExp(`${id} of queue "slow" is active at worker "w7"`)),
