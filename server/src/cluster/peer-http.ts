@@ -169,7 +169,10 @@ export class PeerHttp {
   }
 
   #add(session: http2.Http2Session): void {
-    const widen = (): void => session.setLocalWindowSize(sessionWindowBytes);
+    const widen = (): void => {
+      // Node also emits `connect` for a session that was destroyed while it connected.
+      if (!session.destroyed) session.setLocalWindowSize(sessionWindowBytes);
+    };
     if (session.connecting) session.once("connect", widen);
     else widen();
     this.#sessions.add(session);
