@@ -19,7 +19,7 @@ export { ProgramTooOld } from "./level.js";
 export { type MemberRecord, Standing } from "./members/records.js";
 export { NoteKind } from "./notes/kinds.js";
 export type { WaitingNotes } from "./notes/send.js";
-export type { HolderRecord, JobBrief } from "./reads/brief.js";
+export type { JobBrief } from "./reads/brief.js";
 export type { EntityRecord } from "./reads/entity-records.js";
 export { Presence } from "./reads/for-other-shards.js";
 export type { Reads } from "./reads/reads.js";

@@ -33,8 +33,6 @@ export const commandFlags = {
   allNamespaces: 8,
   /** It is left out if the commands before it were too much work for one entry. The leader then logs it again. */
   mayWait: 16,
-  /** In the response of FetchBatch, a job without a queue is like the one before it, except for ID, payload and fence. */
-  runs: 32,
   /** The server has checked in all shards that the caller can see the jobs that it depends on. */
   dependenciesSeen: 64,
   /** Of an item of a bulk operation: another job holds the unique key of its job, in another shard. */

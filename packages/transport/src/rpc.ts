@@ -75,11 +75,6 @@ export interface Call {
   identified?(principal: unknown): void;
   /** The request, if the transport knows that all its JSON texts are valid. Only REST reads them. */
   readonly checkedRequest?: Uint8Array | undefined;
-  /**
-   * For REST: a handler can write a short successful response itself, with one character for each byte. The bytes that it
-   * returns are ignored then.
-   */
-  restBody?: string | undefined;
   /** Set by the server's authentication. The transport does not use it. */
   principal: unknown;
 }

@@ -9,18 +9,17 @@ const final = new Set(["unknown", "internal", "unavailable"]);
 
 /**
  * Executes one command for many items. Undefined: it was refused and has changed nothing. Each item needs a command of its
- * own then, because it succeeds or fails on its own. `known`: see `executeOwn`.
+ * own then, because it succeeds or fails on its own.
  */
 export async function executeBatch(
   group: Group,
   call: Call,
   verb: Verb.ENQUEUE_BATCH | Verb.ACK_BATCH,
   request: Uint8Array,
-  known?: "valid",
 ): Promise<Uint8Array | undefined> {
   const spans = endOfBatch(verb === Verb.ACK_BATCH ? "AckBatch" : "EnqueueBatch", call);
   try {
-    const answer = await executeOwn(group, call, verb, request, known);
+    const answer = await executeOwn(group, call, verb, request);
     spans?.done(answer);
     return answer;
   } catch (cause) {

@@ -1,6 +1,7 @@
-import { encodeFetchBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, commandRule, limits, Verb } from "@corvo/protocol";
+import { fromBinary } from "@bufbuild/protobuf";
+import type { JobBrief } from "@corvo/engine";
+import { FetchBatchRequestSchema, FetchBatchResponseSchema, ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandRule, limits, Verb } from "@corvo/protocol";
 import { type Call, checkRoomForResponse, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
@@ -9,11 +10,11 @@ import { readsOf } from "../rpc/context.js";
 import { submit } from "../rpc/submit.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
-import { type Claimed, claimedIn, idOfClaimed } from "./claimed.js";
+import { findBrief } from "./find-task.js";
+import { encode } from "../rpc/messages.js";
 import { wrong } from "./create.js";
 import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
-import { writtenToKeep } from "./written.js";
 
 export interface Wish {
   /** Empty: the event types of the caller. */
@@ -40,7 +41,7 @@ export class TaskClaims {
   constructor(private readonly group: Group) {}
 
   /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
-  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
+  async claim(call: Call, wish: Wish): Promise<JobBrief[]> {
     const commands = allowedCommands(call, wish.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
@@ -54,13 +55,13 @@ export class TaskClaims {
   }
 
   /** One claim at a time, because each job needs a command: those of all claims of a stream could fill the replica's queue. */
-  giveBackAll(call: Call, jobs: readonly Claimed[]): Promise<unknown> {
-    const one = (job: Claimed): Promise<void> => giveBack(this.group, call, idOfClaimed(job), job.fence);
+  giveBackAll(call: Call, jobs: readonly JobBrief[]): Promise<unknown> {
+    const one = (job: JobBrief): Promise<void> => giveBack(this.group, call, job.id, job.fence);
     return (this.givingBack = this.givingBack.then(() => Promise.allSettled(jobs.map(one))));
   }
 
   /** Queues can appear while it waits, so it looks again and again. */
-  private async any(call: Call, wish: Wish, namespace: string): Promise<Claimed[]> {
+  private async any(call: Call, wish: Wish, namespace: string): Promise<JobBrief[]> {
     const { readTurns, replica } = this.group;
     const untilMs = performance.now() + wish.waitMs;
     const looks = new CallParts(call);
@@ -136,13 +137,12 @@ async function lease(
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
   queues: string[],
   waitMs: number,
-): Promise<Claimed[]> {
+): Promise<JobBrief[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
   const request = { queues, workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
-  const bytes = writtenToKeep(encodeFetchBatchRequest, request);
+  const bytes = encode(FetchBatchRequestSchema, request);
   const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
-  command.flags |= commandFlags.runs;
   const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
   // A claim for any command is short, but its fetch names up to 100 queues.
   const memory = group.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
@@ -153,27 +153,27 @@ async function lease(
     memory.set(0);
   }
   if (answer === undefined) return [];
-  const jobs = claimedIn(answer, readsOf(group, call), workerId);
+  // A job that was cancelled or deleted since the fetch is left out.
+  const jobs = fromBinary(FetchBatchResponseSchema, answer).jobs.flatMap(({ jobId, fence }) => {
+    const job = findBrief(group, call, jobId);
+    return job?.fence === Number(fence) ? [job] : [];
+  });
   const kept = call.aborted ? 0 : fitting(jobs, bytesMax);
-  if (kept < jobs.length) for (const job of jobs.splice(kept)) void giveBack(group, call, idOfClaimed(job), job.fence);
-  for (let from = 0, to = 1; from < jobs.length; to++) {
-    if (to < jobs.length && jobs[to].traits === jobs[from].traits) continue;
-    group.codeqMetrics.taskClaimed(commandOf(jobs[from].traits), to - from);
-    from = to;
-  }
+  if (kept < jobs.length) for (const job of jobs.splice(kept)) void giveBack(group, call, job.id, job.fence);
+  for (const job of jobs) group.codeqMetrics.taskClaimed(commandOf(job));
   return jobs;
 }
 
-/** What a task needs on the wire beside its texts, at most. */
-const taskBytes = 256;
+/** Returns an upper bound for the size of a task on the wire. */
+export function taskBytes({ payload, tags, queue, workerId, callbackUrl }: JobBrief): number {
+  return 256 + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
+}
 
 /** How many of these jobs fit, at least one. */
-function fitting(jobs: readonly Claimed[], bytesMax: number): number {
+function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < jobs.length; i++) {
-    const { tags, queue, workerId, callbackUrl } = jobs[i].traits;
-    const payloadBytes = jobs[i].payloadEnd - jobs[i].payloadStart;
-    bytes += taskBytes + payloadBytes + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
+    bytes += taskBytes(jobs[i]);
     if (bytes > bytesMax) return Math.max(1, i);
   }
   return jobs.length;

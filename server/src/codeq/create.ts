@@ -1,23 +1,20 @@
 import { createHash } from "node:crypto";
+import { fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { JobBrief } from "@corvo/engine";
 import {
-  EnqueueBatchResponseReader,
   type EnqueueRequestInit,
-  EnqueueResponseReader,
   encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, formatJobId, isRefusal, JobIdReader, limits, textOf, Verb } from "@corvo/protocol";
+import { EnqueueBatchResponseSchema, EnqueueOutcome, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandRule, isRefusal, limits, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { executeTranslated } from "../rpc/commands.js";
-import { readsOf } from "../rpc/context.js";
+import { executeOwn } from "../rpc/commands.js";
 import { timestamp } from "../rpc/messages.js";
 import { executeBatch } from "./batch.js";
-import { findLikelyLive } from "./find-task.js";
-import type { JobId } from "./ids.js";
+import { findBrief, findLikelyLive } from "./find-task.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
 import { shortCharsMax } from "./short-fields.js";
 import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
@@ -49,9 +46,6 @@ interface Item {
 const keyBytesMax = 128;
 /** Deleted tasks of one key. Each costs a command, and callers of Corvo can arrange them in a cycle. */
 const deletedMax = 16;
-const response = new EnqueueResponseReader();
-const jobId = new JobIdReader();
-const batchResponse = new EnqueueBatchResponseReader();
 
 /** Adds tasks as jobs. */
 export class TaskCreator {
@@ -62,11 +56,8 @@ export class TaskCreator {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
     for (let round = 0; round <= deletedMax; round++) {
-      const added = await this.add(call, task, key === "" ? "" : key + suffix);
-      const live = readsOf(this.group, call).briefOfLive(added);
-      if (live !== undefined) return live;
-      const id = formatJobId(added.createdMs, added.seq40);
-      const record = await findLikelyLive(this.group, call, id);
+      const id = await this.add(call, task, key === "" ? "" : key + suffix);
+      const record = findBrief(this.group, call, id) ?? (await findLikelyLive(this.group, call, id));
       if (record !== undefined) return record;
       // The job with this key was deleted: its place is taken by the next one.
       if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
@@ -75,11 +66,10 @@ export class TaskCreator {
     throw wrong(`more than ${deletedMax} tasks with this idempotency key were deleted within a day; use another key`);
   }
 
-  /** The same for a caller that needs only the ID of the job. */
+  /** Adds a task and returns only the ID of its job. */
   async createId(call: Call, task: NewTask): Promise<string> {
     if (task.idempotencyKey !== "") return (await this.create(call, task)).id;
-    const { createdMs, seq40 } = await this.add(call, task, "");
-    return formatJobId(createdMs, seq40);
+    return this.add(call, task, "");
   }
 
   /**
@@ -111,22 +101,22 @@ export class TaskCreator {
     const request = written(encodeEnqueueBatchRequest, { jobs: items.map(({ job }) => job) });
     const answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request);
     if (answer === undefined) return false;
-    const { jobIdsStart, jobIdsEnd, outcomes } = batchResponse.read(answer);
+    const { jobIds, outcomes } = fromBinary(EnqueueBatchResponseSchema, answer);
     for (const [i, { at, command }] of items.entries()) {
       if (outcomes[i] === EnqueueOutcome.DUPLICATE) continue;
       this.group.codeqMetrics.taskCreated(command);
-      ids[at] = textOf(answer, jobIdsStart[i], jobIdsEnd[i]);
+      ids[at] = jobIds[i];
     }
     return true;
   }
 
-  private async add(call: Call, task: NewTask, key: string): Promise<JobId> {
+  private async add(call: Call, task: NewTask, key: string): Promise<string> {
     const { group } = this;
     const request = written(encodeEnqueueRequest, requestOf(task, key, group.options.codeq, group.nowMs()));
     try {
-      const added = await executeTranslated(group, call, Verb.ENQUEUE, request, readAdded);
-      if (added.isNew) group.codeqMetrics.taskCreated(task.command);
-      return added.id;
+      const added = fromBinary(EnqueueResponseSchema, await executeOwn(group, call, Verb.ENQUEUE, request));
+      if (!added.uniqueExisting) group.codeqMetrics.taskCreated(task.command);
+      return added.jobId;
     } catch (cause) {
       if (!(cause instanceof RpcError)) throw cause;
       if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
@@ -135,12 +125,6 @@ export class TaskCreator {
       throw cause;
     }
   }
-}
-
-function readAdded(answer: Uint8Array): { id: JobId; isNew: boolean } {
-  const { jobIdStart, jobIdEnd, uniqueExisting } = response.read(answer);
-  jobId.read(answer, jobIdStart, jobIdEnd);
-  return { id: { createdMs: jobId.createdMs, seq40: jobId.seq40 }, isNew: !uniqueExisting };
 }
 
 function byQueue(items: readonly Item[]): Item[][] {
@@ -158,12 +142,12 @@ export function wrong(message: string): RpcError {
   return refused("INVALID_VALUE", message);
 }
 
-export function isCommand(command: string): boolean {
+function isCommand(command: string): boolean {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
   return command.trim() !== "" && command.length <= shortCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
 }
 
-export function requestOf(
+function requestOf(
   task: NewTask,
   idempotencyKey: string,
   settings: CodeqSettings,

@@ -1,8 +1,9 @@
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type HolderRecord, type JobBrief, JobState } from "@corvo/engine";
-import { AckBatchResponseReader, encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type JobBrief, JobState } from "@corvo/engine";
+import { encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
+  AckBatchResponseSchema,
   AckOutcome,
   FailRequestSchema,
   FailResponseSchema,
@@ -15,8 +16,8 @@ import { type ClientVerb, parseJobId, Verb } from "@corvo/protocol";
 import { accessOf, type Call, RpcError, refused, restExtensions } from "@corvo/transport";
 import { denied } from "../auth/permissions.js";
 import type { Group } from "../group.js";
-import { executeOwn, executeTranslated } from "../rpc/commands.js";
-import { callerOf, readsOf } from "../rpc/context.js";
+import { executeOwn } from "../rpc/commands.js";
+import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode } from "../rpc/messages.js";
 import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
@@ -24,13 +25,12 @@ import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { wrong } from "./create.js";
 import { findBrief, findLikelyLive, findTask } from "./find-task.js";
-import { type JobId, jobIdOf, taskIdOf } from "./ids.js";
+import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
 import {
   attemptsOf,
   commandOf,
   type Outcome,
-  plainResult,
   queueOf,
   resultOf,
   type StoredArtifact,
@@ -57,7 +57,6 @@ type Result = ReturnType<typeof resultOf>;
 
 /** `FAILED` cancels the job, as Release does. */
 const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
-const batchResponse = new AckBatchResponseReader();
 
 /** What workers do with the tasks that they hold. All errors have the words of codeQ. */
 export class TaskHolder {
@@ -102,39 +101,12 @@ export class TaskHolder {
 
   /** Returns the result as it is stored. */
   async submit(call: Call, id: string, ending: Ending): Promise<Result> {
-    const { group } = this;
-    const jobId = jobIdOf(id);
-    const job = this.plainlyCompleted(call, jobId, ending);
-    if (job === undefined) return this.submitAndRead(call, id, ending);
-    const request = written(encodeAckRequest, { jobId, fence: job.fence, resultJson: ending.result });
-    try {
-      const endedMs = await executeTranslated(group, call, Verb.ACK, request, this.timeOfEntry);
-      this.count(job, "COMPLETED");
-      return plainResult(jobId, ending.result, endedMs);
-    } catch (cause) {
-      throw inOwnWords(cause, "not-in-progress");
-    }
-  }
-
-  /** Several shards have only the latest of their times. */
-  private readonly timeOfEntry = (): number => this.group.replica.engine.logTimeMs;
-
-  /** The job, if the caller holds it, and the archive would add nothing to this ending but `timeOfEntry`. */
-  private plainlyCompleted(call: Call, jobId: string, ending: Ending): HolderRecord | undefined {
-    const { status, result, error, artifacts } = ending;
-    if (status !== "COMPLETED" || result[0] !== "{" || error !== "" || artifacts.length > 0) return undefined;
-    const id = this.group.shards.length === 1 ? parseJobId(jobId) : undefined;
-    const job = id && this.group.shards[0].replica.engine.reads(callerOf(call)).holderOfLive(id);
-    return job !== undefined && !job.hasCheckpoint && holds(call, job) ? job : undefined;
-  }
-
-  private async submitAndRead(call: Call, id: string, ending: Ending): Promise<Result> {
     const ended = await findJob(this.group, call, await this.finish(call, id, ending));
     if (ended === undefined) throw notFound();
     return resultOf(ended);
   }
 
-  /** The same without reading the archive. Returns the ID of the job. */
+  /** Ends a task without reading its stored result, and returns the ID of its job. */
   async finish(call: Call, id: string, ending: Ending): Promise<string> {
     const job = await this.held(call, id, "not-in-progress");
     checkEnding(ending);
@@ -165,30 +137,19 @@ export class TaskHolder {
    * Completes tasks with one command; the engine checks who holds them. Says of each whether it was completed. For the others,
    * `finish` has the answer.
    */
-  completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
-    const workerId = codeqCaller(call).rights.id;
-    const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId, resultJson: result }));
-    const ids = items.map(({ jobId }) => parseJobId(jobId));
-    return this.acknowledge(call, ids, written(encodeAckBatchRequest, { items }));
-  }
-
-  /** The same with the command. Each of its items must name the caller as the worker. `ids`: of their jobs. */
-  async acknowledge(
-    call: Call,
-    ids: readonly (JobId | undefined)[],
-    request: Uint8Array,
-    known?: "valid",
-  ): Promise<boolean[]> {
+  async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
     const { group } = this;
     const { rights } = codeqCaller(call);
     // Without a name, the engine would accept the result for any worker.
-    if (rights.id === "" || ids.length === 0) return [];
+    if (rights.id === "" || completions.length === 0) return [];
+    const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId: rights.id, resultJson: result }));
+    const ids = items.map(({ jobId }) => parseJobId(jobId));
     const reads = readsOf(group, call);
     const queues = ids.map((id) => id && reads.queueOfLive(id));
     if (!worksOn(rights, queues)) return [];
-    const answer = await executeBatch(group, call, Verb.ACK_BATCH, request, known);
+    const answer = await executeBatch(group, call, Verb.ACK_BATCH, written(encodeAckBatchRequest, { items }));
     if (answer === undefined) return [];
-    const { outcomes } = batchResponse.read(answer);
+    const { outcomes } = fromBinary(AckBatchResponseSchema, answer);
     const nowMs = group.nowMs();
     return ids.map((id, i) => {
       if (id === undefined || outcomes[i] !== AckOutcome.ACKED) return false;
@@ -216,7 +177,7 @@ export class TaskHolder {
     return jobId;
   }
 
-  private count(job: JobBrief | HolderRecord, status: "COMPLETED" | "FAILED"): void {
+  private count(job: JobBrief, status: "COMPLETED" | "FAILED"): void {
     this.group.codeqMetrics.taskEnded(commandOf(job), status, this.group.nowMs() - job.createdMs);
   }
 

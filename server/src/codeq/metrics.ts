@@ -58,11 +58,11 @@ export class CodeqMetrics {
     );
   }
 
-  taskCreated(command: string, count = 1): void {
-    this.tallyOf(command).created += count;
+  taskCreated(command: string): void {
+    this.tallyOf(command).created++;
   }
-  taskClaimed(command: string, count: number): void {
-    this.tallyOf(command).claimed += count;
+  taskClaimed(command: string): void {
+    this.tallyOf(command).claimed++;
   }
   taskEnded(command: string, status: "COMPLETED" | "FAILED", ms: number): void {
     this.tallyOf(command).ended[status].add(ms / 1000);

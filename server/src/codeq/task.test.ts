@@ -2,7 +2,6 @@ import { JobState } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import { artifactsOf } from "./task.js";
-import { timeFormat } from "./times.js";
 
 test("only well-formed artifacts of an ended job are read from its checkpoint", () => {
   const read = (value: unknown, state: number = JobState.completed) =>
@@ -13,12 +12,6 @@ test("only well-formed artifacts of an ended job are read from its checkpoint", 
   expect(read({ codeq: { artifacts: Array(101).fill(one) } })).toHaveLength(100);
   for (const other of ["artifacts", { artifacts: [one] }, { codeq: "artifacts" }, { codeq: { artifacts: "a" } }])
     expect(read(other)).toEqual([]);
-});
-
-test("times are written like those of Date, in any order", () => {
-  const format = timeFormat();
-  for (const ms of [0, 7, 999, 1000, 1_798_000_000_050, 1_798_000_000_500, 999, 1_798_000_001_000])
-    expect(format(ms)).toBe(new Date(ms).toISOString());
 });
 
 test("the ID of a task has the digits of its job, in any case; other texts stay", () => {

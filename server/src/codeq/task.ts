@@ -2,7 +2,7 @@ import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { checkJson, limits } from "@corvo/protocol";
 import { taskIdOf } from "./ids.js";
 import { StoredJson } from "./stored-json.js";
-import { timeFormat, wholeSeconds } from "./times.js";
+import { isoTime, wholeSeconds } from "./times.js";
 
 /** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
 export const commandTag = "codeq.command";
@@ -140,8 +140,8 @@ export function errorOf(record: JobRecord, outcome?: Outcome): string {
 /** codeQ's 9 is the highest priority, Corvo's is 0. */
 export const turned = (priority: number): number => 9 - priority;
 
-/** `tenant`: empty for the default one. The payload stays in bytes, which only the generated writers accept. */
-export function taskOf(record: JobBrief | JobRecord, tenant: string) {
+/** Describes a job as a task of codeQ's REST API. `tenant` is empty for the default tenant. */
+export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
   const { status, lastKnownLocation } = placeOf(record.state);
   const tags = tagsOf(record);
   const traceState = tags[traceStateTag];
@@ -151,7 +151,7 @@ export function taskOf(record: JobBrief | JobRecord, tenant: string) {
   return {
     id: taskIdOf(record.id),
     command: commandOf(record, tags),
-    payload: record.payload,
+    payload: decoder.decode(record.payload),
     priority: turned(record.priority),
     webhook: record.callbackUrl,
     traceParent: record.traceparent,
@@ -165,14 +165,9 @@ export function taskOf(record: JobBrief | JobRecord, tenant: string) {
     error: whole === undefined ? "" : errorOf(whole),
     resultKey: isEnded(record.state) ? "codeq:results" : "",
     tenantId: tenant,
-    createdAt: createdTime(record.createdMs),
-    updatedAt: changedTime(Math.max(record.createdMs, record.startedMs, record.failedMs, endedMs)),
+    createdAt: isoTime(record.createdMs),
+    updatedAt: isoTime(Math.max(record.createdMs, record.startedMs, record.failedMs, endedMs)),
   };
-}
-
-/** The same for protobuf-es. */
-export function taskMessage(record: JobRecord, tenant: string) {
-  return { ...taskOf(record, tenant), payload: decoder.decode(record.payload) };
 }
 
 /** How a job has ended. Undefined: it has not. */
@@ -188,15 +183,6 @@ export function resultOf(record: JobRecord) {
     resultJson: ofWorker ?? result,
     error: errorOf(record, outcome),
     artifacts: record.artifacts ?? artifacts,
-    completedAt: changedTime(endedMs),
+    completedAt: isoTime(endedMs),
   };
 }
-
-/** The same for a job that was completed with this result, and has no checkpoint. */
-export function plainResult(jobId: string, resultJson: string, endedMs: number): ReturnType<typeof resultOf> {
-  const completedAt = changedTime(endedMs);
-  return { taskId: taskIdOf(jobId), status: "COMPLETED", resultJson, error: "", artifacts: undefined, completedAt };
-}
-
-const createdTime = timeFormat();
-const changedTime = timeFormat();

@@ -1,23 +1,18 @@
 import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { JobBrief, JobRecord } from "@corvo/engine";
-import * as fast from "@corvo/gen/codeq/v1/task_fast.js";
-import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { type Call, type Route, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { decode, encode } from "../rpc/messages.js";
 import { codeqCaller } from "./caller.js";
 import { TaskClaims } from "./claim.js";
-import { briefOf } from "./claimed.js";
 import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
 import { checkOutcomes } from "./outcomes.js";
-import { type ReadUsual, readClaim, readCreate, readRequest, readResult, type TaskRequest } from "./read-requests.js";
 import { limitTexts } from "./short-fields.js";
-import { isEnded, resultOf, taskMessage, taskOf } from "./task.js";
+import { isEnded, resultOf, taskMessage } from "./task.js";
 import { JobEnds } from "./wait.js";
-import { resultJson, taskJson } from "./write-json.js";
-import { written } from "./written.js";
 
 const batchMax = 100;
 const claimMax = 10;
@@ -26,7 +21,7 @@ const claimWaitMax = 30;
 const claimWaitMsMax = 29_500;
 const resultWaitMax = 60;
 
-/** Producers and workers. The methods are called all the time, so nothing stands between transport and engine. */
+/** Returns the routes of the methods that producers and workers call. */
 export function taskRoutes(group: Group): Route[] {
   const creator = new TaskCreator(group);
   const claims = new TaskClaims(group);
@@ -39,15 +34,14 @@ export function taskRoutes(group: Group): Route[] {
     return job;
   };
   return [
-    hot(method.createTask, readCreate, async (request, call) => {
+    direct(method.createTask, async (request, call) => {
       if (request.payloadJson.length === 0 || request.command === "") throw wrong("invalid body");
-      const task = shown(call, await creator.create(call, newTask(call, request, request.payloadJson)));
-      return asJson(call, taskJson, task) ?? written(fast.encodeCreateTaskResponse, { task });
+      return { task: shown(call, await creator.create(call, newTask(call, request, request.payloadJson))) };
     }),
     direct(method.createTasks, async ({ tasks }, call) => {
       checkBatch(tasks.length);
       // Each failure is the answer to its own item.
-      const results = tasks.map(async (request): Promise<fast.CreatedTaskInit> => {
+      const results = tasks.map(async (request) => {
         try {
           return {
             task: shown(call, await creator.create(call, newTask(call, request, request.payloadJson || "null"))),
@@ -56,21 +50,19 @@ export function taskRoutes(group: Group): Route[] {
           return { error: messageOf(cause) };
         }
       });
-      return written(fast.encodeCreateTasksResponse, { results: await Promise.all(results) });
+      return { results: await Promise.all(results) };
     }),
-    hot(method.claimTask, readClaim, async ({ commands, leaseSeconds, waitSeconds }, call) => {
+    direct(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
       const jobs = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
-      if (jobs.length === 0) return nothing;
-      const task = shown(call, briefOf(jobs[0]));
-      return asJson(call, taskJson, task) ?? written(fast.encodeClaimTaskResponse, { found: true, task });
+      return jobs.length === 0 ? {} : { found: true, task: shown(call, jobs[0]) };
     }),
     direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
       if (count < 1) throw wrong("invalid body");
       if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
       const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
-      const tasks = jobs.map((job) => shown(call, briefOf(job)));
-      return written(fast.encodeClaimTasksResponse, { found: tasks.length > 0, tasks });
+      const tasks = jobs.map((job) => shown(call, job));
+      return { found: tasks.length > 0, tasks };
     }),
     direct(method.heartbeatTask, async ({ id, extendSeconds }, call) => {
       await holder.heartbeat(call, id, extendSeconds);
@@ -84,20 +76,15 @@ export function taskRoutes(group: Group): Route[] {
       const applied = await holder.nack(call, id, delaySeconds, reason);
       return applied === undefined ? { status: "dlq" } : { status: "requeued", delaySeconds: applied };
     }),
-    hot(method.submitResult, readResult, async (request, call) => {
+    direct(method.submitResult, async (request, call) => {
       checkOutcomes([request]);
       const { id, resultJson: result, status, error, artifacts } = request;
-      try {
-        const stored = await holder.submit(call, id, { status, error, artifacts, result });
-        return asJson(call, resultJson, stored) ?? written(fast.encodeSubmitResultResponse, { result: stored });
-      } catch (cause) {
-        return taskNotFound(cause);
-      }
+      return { result: await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound) };
     }),
     direct(method.submitResults, async ({ results }, call) => {
       checkBatch(results.length);
       checkOutcomes(results);
-      const submitted = results.map(async (one): Promise<fast.SubmittedResultInit> => {
+      const submitted = results.map(async (one) => {
         const { taskId, resultJson: result, status, error, artifacts } = one;
         try {
           const stored = await holder.submit(call, taskId, { status, error, artifacts, result }).catch(taskNotFound);
@@ -106,10 +93,10 @@ export function taskRoutes(group: Group): Route[] {
           return { taskId, error: messageOf(cause) };
         }
       });
-      return written(fast.encodeSubmitResultsResponse, { results: await Promise.all(submitted) });
+      return { results: await Promise.all(submitted) };
     }),
     direct(method.getTask, async ({ id }, call) => ({
-      task: taskMessage(await one(call, id, "not found"), codeqCaller(call).tenant),
+      task: shown(call, await one(call, id, "not found")),
     })),
     direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
       const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
@@ -120,25 +107,16 @@ export function taskRoutes(group: Group): Route[] {
       if (typeof found === "string") await ends.wait(call, found, seconds * 1000);
       const job = typeof found === "string" ? await one(call, id, "task not found") : found;
       if (!isEnded(job.state)) throw refused("NOT_FOUND", "result not found");
-      return { task: taskMessage(job, codeqCaller(call).tenant), result: resultOf(job) };
+      return { task: shown(call, job), result: resultOf(job) };
     }),
   ];
 }
 
-const nothing = new Uint8Array(0);
-
-/** Responds to a call of REST without a message. Undefined: the caller has to make one. */
-function asJson<T>(call: Call, write: (value: T) => string | undefined, value: T): Uint8Array | undefined {
-  if (call.protocol !== "rest") return undefined;
-  call.restBody = write(value);
-  return call.restBody === undefined ? undefined : nothing;
+function shown(call: Call, job: JobBrief | JobRecord): ReturnType<typeof taskMessage> {
+  return taskMessage(job, codeqCaller(call).tenant);
 }
 
-function shown(call: Call, job: JobBrief): ReturnType<typeof taskOf> {
-  return taskOf(job, codeqCaller(call).tenant);
-}
-
-function newTask(call: Call, request: TaskRequest, payload: string | Uint8Array): NewTask {
+function newTask(call: Call, request: CreateTaskRequest, payload: string): NewTask {
   const { command, priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds } = request;
   const at = runAt === "" ? undefined : parseTime(runAt);
   if (runAt !== "" && at === undefined) throw wrong("invalid 'runAt' (use RFC3339)");
@@ -164,19 +142,9 @@ export function messageOf(cause: unknown): string {
   throw cause;
 }
 
-/** For the methods that each task passes. */
-function hot<Request extends object>(
-  method: DescMethodUnary,
-  usual: ReadUsual<Request>,
-  run: (request: Request, call: Call) => Promise<Uint8Array>,
-): Route {
-  const handle = (call: Call, bytes: Uint8Array) => run(readRequest(method.input, usual, bytes), call);
-  return { method, hot: true, handler: { kind: "unary", handle } };
-}
-
 function direct<M extends DescMethodUnary>(
   method: M,
-  run: (request: MessageShape<M["input"]>, call: Call) => Promise<MessageInitShape<M["output"]> | Uint8Array>,
+  run: (request: MessageShape<M["input"]>, call: Call) => Promise<MessageInitShape<M["output"]>>,
 ): Route {
   return {
     method,
@@ -186,8 +154,7 @@ function direct<M extends DescMethodUnary>(
       async handle(call, bytes) {
         const request = decode(method.input, bytes) as MessageShape<M["input"]>;
         limitTexts(method.input, request);
-        const response = await run(request, call);
-        return response instanceof Uint8Array ? response : encode(method.output, response);
+        return encode(method.output, await run(request, call));
       },
     },
   };

@@ -80,45 +80,15 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
 /**
  * Executes a command that the server has made for a call of another method. `commandHandler` cannot: it reads a long
  * request as the input of the call's method. Throws if the access of the caller has changed since the call began.
- * `known`: the caller has checked the request, which has neither a request ID nor dependencies.
  */
 export function executeOwn(
   group: Group,
   call: Call,
   verb: ClientVerb,
   request: Uint8Array,
-  known?: "valid",
 ): Promise<Uint8Array> {
   checkStep(group, call);
-  const rule = commandRule(verb);
-  return execute(group, call, known ? { ...rule, validate: asValid } : rule, shortCopy, request, undefined);
-}
-
-function asValid(body: Uint8Array): ValidRequest {
-  return { body, requestHash: undefined, dryRun: false, addsJobs: false, dependsOn: false };
-}
-
-/**
- * The same for a command whose JSON texts are those of the call's request, or were made by the server: what REST has read is
- * not checked again. `respond` is called as soon as the command is applied. It must not throw, nor keep the bytes.
- */
-export function executeTranslated<T>(
-  group: Group,
-  call: Call,
-  verb: Verb.ENQUEUE | Verb.ACK,
-  request: Uint8Array,
-  respond: (answer: Uint8Array) => T,
-): Promise<T> {
-  checkStep(group, call);
-  const rule = commandRule(verb);
-  const { command, valid } = validated(group, call, rule, request, call.checkedRequest && { request, texts: "valid" });
-  if (valid.addsJobs) acceptNewJobs(group, call, command);
-  return new Promise((resolve, reject) =>
-    submitFor(group, call, command, {
-      answer: (bytes) => resolve(respond(bytes)),
-      refused: (refusal) => reject(refusalOf(rule, refusal)),
-    }),
-  );
+  return execute(group, call, commandRule(verb), shortCopy, request, undefined);
 }
 
 function execute(

@@ -1,6 +1,6 @@
 import { findSeq40 } from "../state/resolve.js";
 import { JobState } from "../tables/job-table.js";
-import { type HolderRecord, holderRecord, type JobBrief, jobBrief, type LeaseRecord, leaseRecord } from "./brief.js";
+import { type JobBrief, jobBrief, type LeaseRecord, leaseRecord } from "./brief.js";
 import { QueueReads } from "./queue-reads.js";
 
 /** Reads parts of live jobs, which is faster than reading their records. */
@@ -28,12 +28,5 @@ export class BriefReads extends QueueReads {
   leaseOfLive(id: { createdMs: number; seq40: number }): LeaseRecord | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 || this.state.jobs.state(row) !== JobState.active ? undefined : leaseRecord(this.state, row);
-  }
-
-  /** The holder of an active job, without its payload. Undefined: the job is not active. */
-  holderOfLive(id: { createdMs: number; seq40: number }): HolderRecord | undefined {
-    const { state: s, tenant } = this;
-    const row = findSeq40(s, tenant, id.createdMs, id.seq40);
-    return row < 0 || s.jobs.state(row) !== JobState.active ? undefined : holderRecord(s, tenant, row);
   }
 }

@@ -31,11 +31,6 @@ export type JobBrief = LeaseRecord &
     | "createdMs"
   >;
 
-/** Who holds an active job, and what is needed to end it. Do not keep it for long either. */
-export interface HolderRecord extends Pick<JobRecord, "queue" | "tags" | "workerId" | "fence" | "createdMs"> {
-  hasCheckpoint: boolean;
-}
-
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 const emptyObject = new TextEncoder().encode("{}");
@@ -45,20 +40,6 @@ function requestOf({ jobs, arena }: State, row: number): EnqueueRequestReader {
   const address = jobs.request(row);
   const start = arena.start(address);
   return request.read(arena.memory(address), start, start + arena.length(address));
-}
-
-export function holderRecord(s: State, tenant: Tenant, row: number): HolderRecord {
-  const { jobs, arena } = s;
-  const r = requestOf(s, row);
-  const isStored = jobs.document(row) !== 0 && document.read(arena.view(jobs.document(row))).checkpointJsonEnd > 0;
-  return {
-    queue: nameFor(tenant, s.queues.of(jobs.queue(row))),
-    tags: copyOf(r.buf, r.tagsJsonStart, r.tagsJsonEnd) ?? nothing,
-    workerId: workerOf(s, row),
-    fence: jobs.fence(row),
-    createdMs: jobs.createdMs(row),
-    hasCheckpoint: isStored || r.checkpointJsonEnd > 0,
-  };
 }
 
 export function leaseRecord(s: State, row: number): LeaseRecord {

@@ -25,7 +25,7 @@ function areSame(view: DataView, a: number, b: number, bytes: number): boolean {
 }
 
 /** Where the payload field that starts at `at` ends. -1: there is none, or it has 2 MiB or more. */
-export function afterPayload(buf: Uint8Array, at: number, end: number): number {
+function afterPayload(buf: Uint8Array, at: number, end: number): number {
   if (at >= end || buf[at] !== EnqueueRequestTag.payloadJson) return -1;
   let length = 0;
   for (let pos = at + 1, shift = 0; pos < end && shift < 21; shift += 7) {

@@ -21,7 +21,7 @@ import {
   FetchRequestReader,
   FetchResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
+import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { beginIteration } from "../agent/iteration-timeout.js";
 import { fetchRefusal, hasBudgets, queueVerdict } from "../budget/budgets.js";
 import { holdForBudget, mustHold } from "../budget/holds.js";
@@ -40,7 +40,6 @@ import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { priorities, type Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
-import { writeIfAlike } from "./leased-runs.js";
 
 const encoder = new TextEncoder();
 const single = new FetchRequestReader();
@@ -82,11 +81,9 @@ export function fetchBatch(s: State, c: Command): Refusal | undefined {
   const r = batch.read(c.buf, c.start, c.end);
   const refusal = checkFetcher(r) ?? overBudget(s, r);
   if (refusal !== undefined) return refusal;
-  let before = -1;
-  grant(s, r, Math.min(Math.max(r.count, 1), limits.itemsMax), (row) => {
-    if (before === -1 || !writeIfAlike(s, before, row)) writeLeasedItem(s, row, FetchBatchResponseTag.jobs);
-    if ((c.flags & commandFlags.runs) !== 0) before = row;
-  });
+  grant(s, r, Math.min(Math.max(r.count, 1), limits.itemsMax), (row) =>
+    writeLeasedItem(s, row, FetchBatchResponseTag.jobs),
+  );
   return undefined;
 }
 

@@ -49,7 +49,6 @@ export class Exchange extends OpenCall implements Call {
   /** What the request holds while it is received, converted and handled. */
   private memory: BudgetPart | undefined;
   checkedRequest: Uint8Array | undefined;
-  restBody: string | undefined;
 
   constructor(
     private readonly context: RestContext,
@@ -204,7 +203,6 @@ export class Exchange extends OpenCall implements Call {
   private answer(bytes: Uint8Array): void | Promise<void> {
     if (this.over) return;
     const { route } = this;
-    if (this.restBody !== undefined) return this.send(route.successStatus, this.restBody, "ok");
     // Nothing was done: the answer must not have the words for it.
     if (bytes.length === 0 && route.emptyUnless === undefined && this.extra?.includes(dryRunHeader))
       return this.send(route.successStatus, "{}\n", "ok");

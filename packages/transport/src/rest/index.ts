@@ -5,7 +5,6 @@ export type { RestHandler, RestOptions } from "./handler.js";
 export { createRestHandler } from "./handler.js";
 export { seenHeader, serverTiming } from "./headers.js";
 export type { ScanJson } from "./json-reader.js";
-export { jsonString, jsonValue } from "./json-text.js";
 export { extensions as restExtensions } from "./plan.js";
 export type { RestRoute, RestTable } from "./routes.js";
 export { enumWord, restBindings, restField, restFields } from "./rules.js";

@@ -1,27 +1,23 @@
-import { type CreateAckInit, encodeCreateAck, encodeCreateAckBatch } from "@corvo/gen/producerpb/producer_fast.js";
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
   type CreateTask,
-  type CreateTaskBatch,
+  type CreateAckSchema,
   type ProducerEvent,
   ProducerEventSchema,
   ServerEventSchema,
 } from "@corvo/gen/producerpb/producer_pb.js";
-import { isUtf8Range, Verb } from "@corvo/protocol";
+import { isUtf8Range } from "@corvo/protocol";
 import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
-import { answerTheRest, executeBatch } from "../batch.js";
+import { answerTheRest } from "../batch.js";
 import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
-import { writtenEvent } from "../written.js";
-import { encodeAdded, type PlainTasks, readPlainTasks } from "./plain-batches.js";
-import { batchMax, readTaskBatch } from "./read-batches.js";
-import { refusalText, type Sent, Session, type Work } from "./session.js";
+import { batchMax, refusalText, Session } from "./session.js";
 
-type Answer = Sent<typeof ServerEventSchema>;
-
-const { field } = ServerEventSchema;
+type Answer = MessageInitShape<typeof ServerEventSchema>;
+type Ack = MessageInitShape<typeof CreateAckSchema>;
 
 /** `producerpb.ProducerStream`. */
 export function producerStream(group: Group): BidiHandler {
@@ -49,13 +45,6 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     return [caller, { event: { case: "helloAck", value } }];
   }
 
-  protected readFast = readTaskBatch;
-
-  protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
-    const plain = readPlainTasks(bytes, this.group.options);
-    return plain && { items: plain.seqs.length, waits: false, run: (call) => this.createPlain(plain, bytes, call) };
-  }
-
   protected waits(): boolean {
     return false;
   }
@@ -64,14 +53,14 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     switch (event.case) {
       case "create": {
         const ack = this.limited([event.value.seq])?.[0] ?? (await this.create(event.value, call));
-        return writtenEvent(field.createAck, encodeCreateAck, ack);
+        return { event: { case: "createAck", value: ack } };
       }
       case "createBatch": {
         const { tasks } = event.value;
         if (tasks.length === 0) return undefined;
         if (tasks.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
         const acks = this.limited(tasks.map(({ seq }) => seq)) ?? (await this.createAll(tasks, call));
-        return ackBatch(acks);
+        return { event: { case: "createAckBatch", value: { acks } } };
       }
       case "hello":
         return problem("FailedPrecondition", "already-authenticated");
@@ -81,7 +70,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   }
 
   /** Counts tasks like the jobs of EnqueueBatch. Undefined: they are within the rate limit. */
-  private limited(seqs: readonly (number | bigint)[]): CreateAckInit[] | undefined {
+  private limited(seqs: readonly bigint[]): Ack[] | undefined {
     const { caller, stream, access } = this;
     if (!caller?.hasRateLimit) return undefined;
     const header = (name: string): string | undefined => stream.header(name);
@@ -89,25 +78,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     return refusal && seqs.map((seq) => ({ seq, errorMessage: refusal.message }));
   }
 
-  private async createPlain({ request, seqs, kinds }: PlainTasks, bytes: Uint8Array, call: Call): Promise<Answer> {
-    const limited = this.limited(seqs);
-    if (limited !== undefined) return ackBatch(limited);
-    let answer: Uint8Array | undefined;
-    try {
-      answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request, "valid");
-    } catch (cause) {
-      const errorMessage = refusalText(cause);
-      return ackBatch(seqs.map((seq) => ({ seq, errorMessage })));
-    }
-    if (answer === undefined) {
-      const { tasks } = this.read(bytes).event.event.value as CreateTaskBatch;
-      return ackBatch(await this.createAll(tasks, call));
-    }
-    for (const { command, count } of kinds) this.group.codeqMetrics.taskCreated(command, count);
-    return writtenEvent(field.createAckBatch, encodeAdded, { seqs, answer });
-  }
-
-  private async createAll(tasks: readonly CreateTask[], call: Call): Promise<CreateAckInit[]> {
+  private async createAll(tasks: readonly CreateTask[], call: Call): Promise<Ack[]> {
     const checked = tasks.map(newTask).map((task) => (typeof task === "string" ? undefined : task));
     let ids: (string | undefined)[];
     try {
@@ -120,7 +91,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     return answerTheRest(this.group, call, acks, (at) => this.create(tasks[at], call));
   }
 
-  private async create(task: CreateTask, call: Call): Promise<CreateAckInit> {
+  private async create(task: CreateTask, call: Call): Promise<Ack> {
     const checked = newTask(task);
     if (typeof checked === "string") return { seq: task.seq, errorMessage: checked };
     try {
@@ -153,11 +124,7 @@ function newTask(task: CreateTask): NewTask | string {
   };
 }
 
-function ackBatch(acks: CreateAckInit[]): Answer {
-  return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks });
-}
-
-function added({ seq }: CreateTask, jobId: string): CreateAckInit {
+function added({ seq }: CreateTask, jobId: string): Ack {
   return { seq, ok: true, taskId: taskIdOf(jobId) };
 }
 

@@ -7,12 +7,7 @@ import { Session } from "./session.js";
 
 class Greeted extends Session<typeof EmptySchema, typeof EmptySchema> {
   protected readonly access = {} as Access;
-  protected hello = async (): Promise<[CodeqCaller, () => Uint8Array]> => [
-    { isOfCorvo: true } as CodeqCaller,
-    () => new Uint8Array(),
-  ];
-  protected readPlain = () => undefined;
-  protected readFast = () => undefined;
+  protected hello = async (): Promise<[CodeqCaller, object]> => [{ isOfCorvo: true } as CodeqCaller, {}];
   protected handle = async () => undefined;
   protected waits = () => false;
 }

@@ -6,7 +6,6 @@ import { CallParts } from "../call-parts.js";
 import type { CodeqCaller } from "../caller.js";
 import { memoryOfEvent } from "../memory.js";
 import { limitTexts } from "../short-fields.js";
-import type { WriteEvent } from "../written.js";
 
 /** Events of one stream that are worked on at a time. Above it, the client has to wait. */
 const busyMax = 256;
@@ -20,17 +19,8 @@ const waitingBytesMax = 32 * 1024;
 /** A stream must say who it is within this time. */
 const helloMs = 10_000;
 
-/** An answer, or what writes it. */
-export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | WriteEvent;
-
-/** An event that was read. */
-export interface Work<Answer extends DescMessage> {
-  /** Number of items in its lists. */
-  items: number;
-  /** True: its answer can take as long as the stream. */
-  waits: boolean;
-  run(call: Call): Promise<Sent<Answer> | undefined>;
-}
+/** Tasks or results in one event. */
+export const batchMax = 1000;
 
 /** What both streams have in common: the first event authenticates, all others are handled side by side. */
 export abstract class Session<Event extends DescMessage, Answer extends DescMessage> implements BidiStream {
@@ -63,23 +53,20 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   /** Returns the caller and the answer to its first event, or throws why the stream must end. */
-  protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, Sent<Answer>]>;
-  /** For the most frequent events, which need no message objects. Undefined: it is another one. */
-  protected abstract readPlain(bytes: Uint8Array): Work<Answer> | undefined;
-  /** Undefined: protobuf-es has to read it. */
-  protected abstract readFast(bytes: Uint8Array): MessageShape<Event> | undefined;
-  protected abstract handle(event: MessageShape<Event>, call: Call): Promise<Sent<Answer> | undefined>;
+  protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, MessageInitShape<Answer>]>;
+  protected abstract handle(event: MessageShape<Event>, call: Call): Promise<MessageInitShape<Answer> | undefined>;
   /** True: its answer can take as long as the stream. */
   protected abstract waits(event: MessageShape<Event>): boolean;
 
   message(bytes: Uint8Array): void | Promise<void> {
-    const own = bytes.slice();
-    if (this.caller === undefined) return this.begin(this.read(own).event);
-    const { items, waits, run } = this.readPlain(own) ?? this.workOf(own);
+    // The transport reuses its buffer, and the fields of type `bytes` are views of what is decoded.
+    const event = decode(this.events, new Uint8Array(bytes));
+    const items = limitTexts(this.events, event);
+    if (this.caller === undefined) return this.begin(event);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
     this.caller.identity.used = true;
-    const set = waits ? this.waiting : this.busy;
+    const set = this.waits(event) ? this.waiting : this.busy;
     if (set === this.waiting && bytes.length > waitingBytesMax)
       throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);
     if (set.size >= waitingMax) throw refused("OVERLOADED", `more than ${waitingMax} events wait for tasks`);
@@ -91,7 +78,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const size = set === this.busy ? bytes.length : 0;
     this.busyBytes += size;
     const work: Promise<void> = (set === this.busy ? this.busyParts : this.waitingParts)
-      .run((call) => this.answer(run, call), this.caller)
+      .run((call) => this.answer(event, call), this.caller)
       .finally(() => {
         set.delete(work);
         this.busyBytes -= size;
@@ -111,16 +98,6 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.leave();
   }
 
-  protected read(bytes: Uint8Array): { event: MessageShape<Event>; items: number } {
-    const event = this.readFast(bytes) ?? decode(this.events, bytes);
-    return { event, items: limitTexts(this.events, event) };
-  }
-
-  private workOf(bytes: Uint8Array): Work<Answer> {
-    const { event, items } = this.read(bytes);
-    return { items, waits: this.waits(event), run: (call) => this.handle(event, call) };
-  }
-
   private async begin(event: MessageShape<Event>): Promise<void> {
     const [caller, answer] = await this.hello(event);
     clearTimeout(this.nameless);
@@ -132,9 +109,9 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     await this.send(answer);
   }
 
-  private async answer(run: Work<Answer>["run"], call: Call): Promise<void> {
+  private async answer(event: MessageShape<Event>, call: Call): Promise<void> {
     try {
-      const answer = await run(call);
+      const answer = await this.handle(event, call);
       if (answer !== undefined) await this.send(answer);
     } catch (cause) {
       if (!(cause instanceof RpcError))
@@ -143,8 +120,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     }
   }
 
-  protected send(answer: Sent<Answer>): void | Promise<void> {
-    const sent = this.out.send(typeof answer === "function" ? answer() : encode(this.answers, answer));
+  protected send(answer: MessageInitShape<Answer>): void | Promise<void> {
+    const sent = this.out.send(encode(this.answers, answer));
     if (sent) return (this.room ??= sent.finally(() => (this.room = undefined))).then(() => sent);
   }
 }

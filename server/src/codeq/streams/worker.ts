@@ -1,10 +1,11 @@
-import type { DescMethod } from "@bufbuild/protobuf";
+import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
+import type { JobBrief } from "@corvo/engine";
+import { timestamp } from "../../rpc/messages.js";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
-import * as fast from "@corvo/gen/workerpb/worker_fast.js";
 import {
   type Ready,
   type Result,
-  type ResultBatch,
+  type TaskSchema,
   ServerEventSchema,
   type WorkerEvent,
   WorkerEventSchema,
@@ -24,21 +25,16 @@ import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
-import { pause, TaskClaims } from "../claim.js";
-import type { Claimed } from "../claimed.js";
+import { pause, TaskClaims, taskBytes } from "../claim.js";
 import { TaskHolder } from "../end.js";
-import { jobIdOf } from "../ids.js";
+import { jobIdOf, taskIdOf } from "../ids.js";
 import { memoryOfEvent } from "../memory.js";
 import { checkOutcomes } from "../outcomes.js";
-import { writtenEvent } from "../written.js";
-import { encodeAccepted, type PlainResults, readPlainResults } from "./plain-batches.js";
-import { batchMax, readReady, readResultBatch } from "./read-batches.js";
-import { refusalText, type Sent, Session, type Work } from "./session.js";
-import { encodeTasks } from "./write-tasks.js";
+import { batchMax, refusalText, Session } from "./session.js";
+import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
+import { wholeSeconds } from "../times.js";
 
-type Answer = Sent<typeof ServerEventSchema>;
-
-const { field } = ServerEventSchema;
+type Answer = MessageInitShape<typeof ServerEventSchema>;
 
 /** A Ready waits as long as its stream. It looks again after this time, and after an error that passes. */
 const waitMs = 60_000;
@@ -93,16 +89,6 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     return [caller, { event: { case: "helloAck", value: { workerId: id, tenantId: caller.tenant } } }];
   }
 
-  protected readFast = readResultBatch;
-
-  protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
-    const ready = readReady(bytes);
-    if (ready !== undefined)
-      return { items: ready.commands.length, waits: true, run: (call) => this.ready(ready, call) };
-    const plain = readPlainResults(bytes, this.caller!.rights.id);
-    return plain && { items: plain.ids.length, waits: false, run: (call) => this.completePlain(plain, bytes, call) };
-  }
-
   protected waits({ event }: WorkerEvent): boolean {
     return event.case === "ready";
   }
@@ -115,12 +101,12 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       case "ready":
         return this.ready(event.value, call);
       case "result":
-        return writtenEvent(field.resultAck, fast.encodeResultAck, await this.result(event.value, call));
+        return { event: { case: "resultAck", value: await this.result(event.value, call) } };
       case "resultBatch": {
         const { results } = event.value;
         if (results.length === 0) return undefined;
         if (results.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
-        return ackBatch(await this.results(results, call));
+        return { event: { case: "resultAckBatch", value: { acks: await this.results(results, call) } } };
       }
       case "nack": {
         const { taskId, delaySeconds, reason } = event.value;
@@ -145,7 +131,6 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
 
   /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<Answer | undefined> {
-    if (!needs.ready(this.caller!)) return missingScope;
     const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
     const attempts = new CallParts(call);
     const rest = (part: Call): Promise<void> => pause(part, retryMs);
@@ -157,7 +142,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
         if (jobs.length === 0 && performance.now() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
-        return this.deliver(jobs, count > 1 ? field.taskBatch : field.task, call);
+        return this.deliver(jobs, count > 1, call);
       } catch (cause) {
         // A client can open many streams: if each had thousands of events that try again, they would take all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
@@ -173,8 +158,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
    * The server cannot know how much of a send buffer has arrived when its stream dies. So tasks for a slow client wait here, as far as
    * there is memory, and are given back then.
    */
-  private async deliver(jobs: Claimed[], event: { number: number }, call: Call): Promise<undefined> {
-    const bytes = memoryOfEvent(jobs[0].answer.length, jobs.length);
+  private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
+    const bytes = memoryOfEvent(jobs.reduce((sum, job) => sum + taskBytes(job), 0), jobs.length);
     const waits = this.room !== undefined && this.heldBytes + bytes <= heldBytesMax;
     const memory = waits ? this.group.codeqMemory.forEvent(call, bytes) : undefined;
     this.heldBytes += bytes;
@@ -185,25 +170,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       this.heldBytes -= bytes;
       memory?.set(0);
     }
+    const tasks = jobs.map((job) => streamTask(job, this.caller!.tenant));
+    const event: Answer["event"] = asBatch ? { case: "taskBatch", value: { tasks } } : { case: "task", value: { task: tasks[0] } };
     // Not awaited: this function would keep the jobs in memory.
-    return this.send(writtenEvent(event, encodeTasks, { jobs, tenant: this.caller!.tenant }))?.then(nothing);
-  }
-
-  private async completePlain(plain: PlainResults, bytes: Uint8Array, call: Call): Promise<Answer> {
-    if (!needs.resultBatch(this.caller!)) return missingScope;
-    const read = (): Result[] => (this.read(bytes).event.event.value as ResultBatch).results;
-    let completed: boolean[];
-    try {
-      completed = await this.holder.acknowledge(call, plain.ids, plain.request, "valid");
-    } catch (cause) {
-      const errorMessage = refusalText(cause);
-      return ackBatch(read().map(({ taskId }) => ({ taskId, errorMessage })));
-    }
-    if (completed.length > 0 && !completed.includes(false))
-      return writtenEvent(field.resultAckBatch, encodeAccepted, plain);
-    const results = read();
-    const acks = results.map(({ taskId }, at) => (completed[at] ? { taskId, ok: true } : undefined));
-    return ackBatch(await answerTheRest<Acknowledged>(this.group, call, acks, (at) => this.result(results[at], call)));
+    return this.send({ event })?.then(nothing);
   }
 
   /** Plain completions share one command, unless another result of their task comes before them. */
@@ -257,8 +227,22 @@ interface Acknowledged {
   dlq?: boolean;
 }
 
-function ackBatch(acks: Acknowledged[]): Answer {
-  return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, { acks });
+function streamTask(job: JobBrief, tenantId: string): MessageInitShape<typeof TaskSchema> {
+  const tags = tagsOf(job);
+  return {
+    id: taskIdOf(job.id),
+    command: commandOf(job, tags),
+    payload: job.payload,
+    priority: turned(job.priority),
+    webhook: job.callbackUrl,
+    status: "IN_PROGRESS",
+    workerId: job.workerId,
+    leaseUntil: wholeSeconds(job.leaseExpiresMs),
+    ...attemptsOf(job, tags),
+    tenantId,
+    createdAt: timestamp(job.createdMs),
+    updatedAt: timestamp(job.startedMs),
+  };
 }
 
 async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowledged> | void>): Promise<Acknowledged> {
