@@ -87,8 +87,6 @@ async function cli(copy, stage) {
     "packages/cli/dist/corvo.mjs",
     "packages/cli/dist/codeq.mjs",
     "server/dist/server.mjs",
-    "server/dist/tracing/export-thread.js",
-    "server/dist/tracing/otlp.js",
     ...["sender-thread", "client", "addresses", "names"].map((name) => `server/dist/webhooks/${name}.js`),
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",

@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
@@ -7,6 +9,7 @@ import {
   type LifecycleStreamResponse,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, expect, it, vi } from "vitest";
+import { resolveServerOptions } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
 
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -200,6 +203,55 @@ it("a collector that refuses spans is reported, without its password", async () 
   expect(server.lines.join("\n")).toContain("spans were not exported");
   expect(server.lines.join("\n")).not.toContain("hunter2");
   expect(body).toContain('{"key":"region","value":{"stringValue":"north"}}');
+});
+
+it("OpenTelemetry's variables name the service, limit spans and size the batches", async () => {
+  vi.stubEnv("OTEL_SERVICE_NAME", "billing");
+  vi.stubEnv("OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT", "4");
+  vi.stubEnv("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "1");
+  const { server, end } = await traced();
+  await server.rest.add("a");
+  const { text, spans } = await end();
+  expect(text).toContain('{"key":"service.name","value":{"stringValue":"billing"}}');
+  expect(text).toContain('{"key":"http.path","value":{"stringValue":"/api"}}');
+  expect(spans.length).toBeGreaterThan(1);
+  expect(text.split("\n")).toHaveLength(spans.length);
+});
+
+it("OpenTelemetry's variables choose the endpoint, or turn tracing off", () => {
+  const url = (env: Record<string, string>, flags = {}) => resolveServerOptions(flags, env).tracesUrl;
+  const base = { OTEL_EXPORTER_OTLP_ENDPOINT: "https://a/" };
+  const both = { ...base, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://b/spans" };
+  expect([url({}), url({}, { "otel-enabled": "true" })]).toEqual([undefined, ""]);
+  expect([url(base), url(both)]).toEqual(["https://a/v1/traces", "http://b/spans"]);
+  expect(url(both, { "otel-endpoint": "c:4318" })).toBe("http://c:4318/v1/traces");
+  expect(url({ ...base, OTEL_SDK_DISABLED: "true" })).toBeUndefined();
+  expect(url({ ...base, OTEL_TRACES_EXPORTER: "none" })).toBeUndefined();
+});
+
+it("a collector that never responds delays the shutdown by two seconds at most", async () => {
+  vi.stubEnv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");
+  const collector = createServer().listen(0, "127.0.0.1");
+  await once(collector, "listening");
+  const server = await serve({ "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}` });
+  await server.rest.add("a");
+  const stopped = server.stop();
+  const [request, response] = await once(collector, "request");
+  expect(request.headers["content-type"]).toBe("application/x-protobuf");
+  server.clock.advance(2000);
+  await stopped;
+  expect(server.lines.join("\n")).toContain("did not accept the last spans in time");
+  response.end();
+  collector.close();
+});
+
+it("no module of the server loads OpenTelemetry when it is imported", () => {
+  const folder = new URL("../src/", import.meta.url);
+  const imports = readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
+    .flatMap((name) => readFileSync(new URL(name, folder), "utf8").match(/^import [^;]*"@opentelemetry.*/gm) ?? []);
+  expect(imports).not.toEqual([]);
+  expect(imports.filter((line) => !line.startsWith("import type "))).toEqual([]);
 });
 
 it("a key that stands in a path in place of its hash is in no span and no log line", async () => {

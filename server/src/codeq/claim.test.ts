@@ -1,7 +1,9 @@
+import { setImmediate } from "node:timers/promises";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
+import { ManualClock } from "@corvo/protocol";
 import { type Call, type MessageSink, type RpcError, refused } from "@corvo/transport";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { Identity } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { CodeqCaller } from "./caller.js";
@@ -9,8 +11,19 @@ import { TaskClaims } from "./claim.js";
 import { CodeqMemory } from "./memory.js";
 import { workerStream } from "./streams/worker.js";
 
-beforeEach(() => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
-afterEach(() => vi.useRealTimers());
+let clock: ManualClock;
+beforeEach(() => {
+  clock = new ManualClock();
+});
+
+/** Moves the clock in small steps, and lets promises settle after each. */
+async function advance(ms: number): Promise<void> {
+  await setImmediate();
+  for (let left = ms; left > 0; left -= 500) {
+    clock.advance(Math.min(left, 500));
+    await setImmediate();
+  }
+}
 
 const wish = { commands: [], leaseSeconds: 60, count: 1, waitMs: 60_000 };
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
@@ -22,6 +35,7 @@ class Idle {
   looks = 0;
   queues = [{ name: "empty", pending: 0 }];
   readonly group = {
+    clock,
     options: { codeq: { defaultLeaseSeconds: 60 } },
     guard: { checkAgain: () => {} },
     codeqMemory: new CodeqMemory(() => ["worker"]),
@@ -37,10 +51,10 @@ class Idle {
       engine: { reads: () => ({ eachQueue: () => this.queues }) },
       fetch: (_: object, __: string[], ms: number, reply: { none(): void }, waits: (one: object) => void) => {
         this.looks++;
-        const timer = setTimeout(() => reply.none(), ms);
+        const cancel = clock.after(ms, () => reply.none());
         waits({
           cancel: () => {
-            clearTimeout(timer);
+            cancel();
             return true;
           },
         });
@@ -54,7 +68,7 @@ test("a claim for any command registers once, however long it waits, and ends wi
   const call = { method, principal, peer: "", onAbort: (run: () => void) => aborts.push(run), aborted: false };
   const server = new Idle();
   const claimed = new TaskClaims(server.group).claim(call as unknown as Call, wish);
-  await vi.advanceTimersByTimeAsync(10_500);
+  await advance(10_500);
   expect(server.looks).toBe(11);
   expect(aborts).toHaveLength(1);
   call.aborted = true;
@@ -77,7 +91,7 @@ test("a thousand claims for any command do not look for new queues a thousand ti
   const claims = new TaskClaims(server.group);
   const call = { method, principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
   for (let i = 0; i < 1000; i++) void claims.claim(call, wish);
-  await vi.advanceTimersByTimeAsync(5000);
+  await advance(5000);
   expect(server.looks).toBeGreaterThan(1000);
   expect(server.looks).toBeLessThan(2000);
 });
@@ -96,7 +110,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
   await send({ case: "ready", value: {} });
-  await vi.advanceTimersByTimeAsync(10);
+  await advance(10);
   expect(ends.map((why) => why?.reason)).toEqual(["TOO_MANY_STREAMS"]);
   const commands = Array(4).fill(" ".repeat(10_000));
   expect(() => send({ case: "ready", value: { commands } })).toThrow("a request for tasks is longer than 32768 bytes");
@@ -111,7 +125,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
   for (let slot = 0; slot < 4; slot++) await send({ case: "ready", value: { commands: ["empty"] } });
-  await vi.advanceTimersByTimeAsync(601_000);
+  await advance(601_000);
   expect(server.looks).toBe(4 * 11);
   expect(out.send).toHaveBeenCalledOnce();
   expect(out.end).not.toHaveBeenCalled();
@@ -132,10 +146,10 @@ test("a stream tells the transport who it is, and has its client wait while much
 test("a stream that does not say who it is ends", () => {
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) } as unknown as MessageSink;
-  workerStream({} as Group).open({ onAbort() {} } as unknown as Call, out);
-  vi.advanceTimersByTime(9_999);
+  workerStream({ clock } as unknown as Group).open({ onAbort() {} } as unknown as Call, out);
+  clock.advance(9_999);
   expect(ends).toEqual([]);
-  vi.advanceTimersByTime(1);
+  clock.advance(1);
   expect(ends[0]?.reason).toBe("UNAUTHENTICATED");
 });
 
@@ -151,7 +165,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
   await send({ case: "ready", value: { commands: ["empty"] } });
-  await vi.advanceTimersByTimeAsync(10);
+  await advance(10);
   expect(server.looks).toBe(1);
 });
 
@@ -182,7 +196,7 @@ test("the events of all streams of a caller share a limit, and beyond it each st
   for (let i = 0; i < 12; i++) waits.push((await open()).stream.message(event) !== undefined);
   expect(waits).toEqual([...Array(10).fill(false), true, true]);
   read();
-  await vi.advanceTimersByTimeAsync(0);
+  await advance(0);
   expect((await open()).stream.message(event)).toBeUndefined();
 });
 
@@ -207,7 +221,7 @@ test("a claim for any command counts the queues in which it waits", async () => 
   const claim = () => new TaskClaims(server.group).claim(call, { ...wish, waitMs: 500 }).catch(({ reason }) => reason);
   for (let round = 0; round < 2; round++) {
     const both = Promise.all([claim(), claim()]);
-    await vi.advanceTimersByTimeAsync(500);
+    await advance(500);
     expect(await both).toEqual([[], "TOO_MANY_STREAMS"]);
   }
 });

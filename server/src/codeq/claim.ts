@@ -1,18 +1,22 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import type { JobBrief } from "@corvo/engine";
-import { FetchBatchRequestSchema, FetchBatchResponseSchema, ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, limits, Verb } from "@corvo/protocol";
+import {
+  FetchBatchRequestSchema,
+  FetchBatchResponseSchema,
+  ReleaseRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Clock, commandRule, limits, Verb } from "@corvo/protocol";
 import { type Call, checkRoomForResponse, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
 import { validated } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
+import { encode } from "../rpc/messages.js";
 import { submit } from "../rpc/submit.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
-import { findBrief } from "./find-task.js";
-import { encode } from "../rpc/messages.js";
 import { wrong } from "./create.js";
+import { findBrief } from "./find-task.js";
 import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
 
@@ -62,28 +66,28 @@ export class TaskClaims {
 
   /** Queues can appear while it waits, so it looks again and again. */
   private async any(call: Call, wish: Wish, namespace: string): Promise<JobBrief[]> {
-    const { readTurns, replica } = this.group;
-    const untilMs = performance.now() + wish.waitMs;
+    const { readTurns, replica, clock } = this.group;
+    const untilMs = clock.monotonicMs() + wish.waitMs;
     const looks = new CallParts(call);
     for (;;) {
       // There can be 100,000 queues, and as many claims.
       await readTurns.next(call);
       this.group.guard.checkAgain(call); // no fetch was watched while it paused
       const queues = busiest(this.group, call);
-      const leftMs = Math.max(0, untilMs - performance.now());
+      const leftMs = Math.max(0, untilMs - clock.monotonicMs());
       const others = this.waiting.get(namespace)! - 1;
       const usualMs = queues.length > 0 ? newQueuesMs : noQueuesMs;
       const pauseMs = Math.min(leftMs, usualMs + 2 * Math.random() * others * pausePerClaimMs);
-      const startMs = performance.now();
+      const startMs = clock.monotonicMs();
       const jobs = await looks.run(async (look) => {
         if (queues.length > 0) return lease(this.group, look, wish, queues, pauseMs);
         const leave = this.group.open.waitingFetches.enter(look);
-        await pause(look, pauseMs).finally(leave);
+        await pause(clock, look, pauseMs).finally(leave);
         return [];
       });
-      if (jobs.length > 0 || call.aborted || performance.now() >= untilMs || replica.serving === false) return jobs;
+      if (jobs.length > 0 || call.aborted || clock.monotonicMs() >= untilMs || replica.serving === false) return jobs;
       // The fetch did not wait, as when the server stops. The next one would not either.
-      if (performance.now() - startMs < pauseMs / 2) return [];
+      if (clock.monotonicMs() - startMs < pauseMs / 2) return [];
     }
   }
 
@@ -95,11 +99,11 @@ export class TaskClaims {
 }
 
 /** Resolves after this time, or when the caller has left. */
-export function pause(call: Call, ms: number): Promise<void> {
+export function pause(clock: Clock, call: Call, ms: number): Promise<void> {
   return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
+    const cancel = clock.after(ms, resolve);
     call.onAbort(() => {
-      clearTimeout(timer);
+      cancel();
       resolve();
     });
   });

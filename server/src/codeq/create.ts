@@ -147,12 +147,7 @@ function isCommand(command: string): boolean {
   return command.trim() !== "" && command.length <= shortCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
 }
 
-function requestOf(
-  task: NewTask,
-  idempotencyKey: string,
-  settings: CodeqSettings,
-  nowMs: number,
-): EnqueueRequestInit {
+function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
   if (!isCommand(command)) throw wrong("invalid command");

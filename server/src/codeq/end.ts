@@ -27,15 +27,7 @@ import { wrong } from "./create.js";
 import { findBrief, findLikelyLive, findTask } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
-import {
-  attemptsOf,
-  commandOf,
-  type Outcome,
-  queueOf,
-  resultOf,
-  type StoredArtifact,
-  tagsOf,
-} from "./task.js";
+import { attemptsOf, commandOf, type Outcome, queueOf, resultOf, type StoredArtifact, tagsOf } from "./task.js";
 import { written } from "./written.js";
 
 /** How a worker ends a task. */
@@ -142,7 +134,11 @@ export class TaskHolder {
     const { rights } = codeqCaller(call);
     // Without a name, the engine would accept the result for any worker.
     if (rights.id === "" || completions.length === 0) return [];
-    const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId: rights.id, resultJson: result }));
+    const items = completions.map(({ taskId, result }) => ({
+      jobId: jobIdOf(taskId),
+      workerId: rights.id,
+      resultJson: result,
+    }));
     const ids = items.map(({ jobId }) => parseJobId(jobId));
     const reads = readsOf(group, call);
     const queues = ids.map((id) => id && reads.queueOfLive(id));

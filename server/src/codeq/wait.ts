@@ -22,13 +22,13 @@ export class JobEnds {
   wait(call: Call, jobId: string, forMs: number): Promise<void> {
     const id = parseJobId(jobId)!;
     const leave = this.group.open.waitingFetches.enter(call);
-    const { guard } = this.group;
+    const { guard, clock } = this.group;
     return new Promise<void>((resolve, reject) => {
       let over = false;
       const done = (): void => {
         if (over) return;
         over = true;
-        clearTimeout(timer);
+        cancelTimer();
         this.remove(id.seq40, check);
         leave();
         unwatch();
@@ -37,7 +37,7 @@ export class JobEnds {
       const check = (): void => {
         if (readsOf(this.group, call).stateOfLive(id) === undefined) done();
       };
-      const timer = setTimeout(done, forMs);
+      const cancelTimer = clock.after(forMs, done);
       const unwatch = guard.watch(codeqCaller(call), guard.ruleOf(call), (why) => {
         reject(why);
         done();

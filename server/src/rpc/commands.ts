@@ -81,12 +81,7 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
  * Executes a command that the server has made for a call of another method. `commandHandler` cannot: it reads a long
  * request as the input of the call's method. Throws if the access of the caller has changed since the call began.
  */
-export function executeOwn(
-  group: Group,
-  call: Call,
-  verb: ClientVerb,
-  request: Uint8Array,
-): Promise<Uint8Array> {
+export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
   checkStep(group, call);
   return execute(group, call, commandRule(verb), shortCopy, request, undefined);
 }

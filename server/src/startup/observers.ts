@@ -40,9 +40,9 @@ export async function observe(group: Group): Promise<Observers> {
   moneyMetrics(metrics.registry, replica, group.clock);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
   if (group.shards.length > 1) shardMetrics(metrics.registry, group);
-  const { otelEndpoint: endpoint } = options;
+  const { tracesUrl: url } = options;
   const defaults = options.codeq.tracingVariables;
-  const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);
+  const traces = url === undefined ? undefined : await Tracing.start({ url, defaults, clock: group.clock }, log);
   for (const [number, shard] of group.shards.entries())
     shard.observe({
       synced: (ms) => group.reports.syncTimes.add(ms, group.clock.monotonicMs()),

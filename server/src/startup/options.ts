@@ -82,8 +82,8 @@ export interface ServerOptions {
   };
   /** How often the use of keys is recorded. */
   keyUseIntervalMs: number;
-  /** Undefined: no traces. Empty: on stdout. */
-  otelEndpoint: string | undefined;
+  /** Where spans are posted. It is empty if they are printed to stdout, and undefined if tracing is off. */
+  tracesUrl: string | undefined;
   logLevel: "debug" | "info" | "warn" | "error";
   logFormat: "text" | "json";
   /** The API for clients of codeQ. */
@@ -181,10 +181,7 @@ export function resolveServerOptions(
       writeRps: positive("rate-limit-write-rps", 1000),
       writeBurst: positive("rate-limit-write-burst", 2000),
     },
-    otelEndpoint:
-      values["otel-endpoint"] ||
-      env.OTEL_EXPORTER_OTLP_ENDPOINT ||
-      (values["otel-enabled"] === "true" ? "" : undefined),
+    tracesUrl: tracesUrl(values["otel-endpoint"], values["otel-enabled"] === "true", env),
     logLevel: values["log-level"] as ServerOptions["logLevel"],
     logFormat: values["log-format"] as ServerOptions["logFormat"],
     codeq: withStreams(codeq, parseBind(values.bind)),
@@ -366,4 +363,14 @@ function readConfigFile(path: string | undefined): Map<string, string> {
     values.set(name, String(value));
   }
   return values;
+}
+
+/** The flag takes precedence over OpenTelemetry's variables for the endpoint, but not over those that turn tracing off. */
+function tracesUrl(flag: string, enabled: boolean, env: NodeJS.ProcessEnv): string | undefined {
+  if (env.OTEL_SDK_DISABLED?.toLowerCase() === "true" || env.OTEL_TRACES_EXPORTER === "none") return undefined;
+  const withScheme = (url: string): string => (/^https?:\/\//.test(url) ? url : `http://${url}`);
+  if (!flag && env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT) return withScheme(env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT);
+  const base = flag || env.OTEL_EXPORTER_OTLP_ENDPOINT;
+  if (base) return `${withScheme(base).replace(/\/+$/, "")}/v1/traces`;
+  return enabled ? "" : undefined;
 }

@@ -1,29 +1,27 @@
+// W3C trace contexts in their text form, `00-<trace id>-<span id>-<flags>`.
 import type { SpanContext } from "@opentelemetry/api";
 
-/** 1 for each character that is no hexadecimal digit in lower case. */
-const noDigit = Uint8Array.from({ length: 128 }, (_, code) => (/[0-9a-f]/.test(String.fromCharCode(code)) ? 0 : 1));
-/** Length and separators, and the values that are not allowed. */
-const outline = /^(?!ff)..-(?!0{32}).{32}-(?!0{16}).{16}-..$/;
+export const traceparentBytes = 55;
 
-/**
- * `00-<trace id>-<parent id>-<flags>`. Later versions may append fields, but other formats are invalid. A pattern for the digits
- * would take several times as long: it branches at each of them, and they are random.
- */
+const wellFormed = /^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
+
 export function isTraceparent(text: string | undefined): text is string {
-  if (text === undefined || !outline.test(text)) return false;
-  let others = 0;
-  for (let at = 0; at < text.length; at++) others += noDigit[text.charCodeAt(at)] ?? 1;
-  return others === 3;
+  return text !== undefined && wellFormed.test(text);
 }
 
-/** Of a span of this server, which is always sampled. */
+/** Formats the context of one of this server's spans, which are always sampled. */
 export function traceparent({ traceId, spanId }: SpanContext): string {
   return `00-${traceId}-${spanId}-01`;
 }
 
-/** Parses a W3C trace context. Undefined: invalid. */
+/** Parses a trace context, and returns undefined if it is invalid. */
 export function contextOf(text: string | undefined): SpanContext | undefined {
   if (!isTraceparent(text)) return undefined;
   const traceFlags = Number.parseInt(text.slice(53), 16);
   return { traceId: text.slice(3, 35), spanId: text.slice(36, 52), traceFlags, isRemote: true };
+}
+
+/** Returns the value of a hexadecimal digit from its ASCII code. Only the letters have the bit 64. */
+export function digitOf(letter: number): number {
+  return (letter + 9 * (letter >> 6)) & 15;
 }

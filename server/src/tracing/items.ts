@@ -1,4 +1,4 @@
-import { type ContextBytes, contextBytes, copyFew, hasSampledFlag, viewOf } from "./context-bytes.js";
+import { digitOf, traceparentBytes } from "./context.js";
 
 /** Encoded messages of a repeated field, as a generated reader reports them. Valid until that reader reads again. */
 export interface Items {
@@ -9,7 +9,7 @@ export interface Items {
 }
 
 /** Tag and length of field 128, `traceparent`, in every message: a trace context has 55 bytes. */
-const head = Buffer.from([0x82, 0x08, contextBytes]);
+const head = Buffer.from([0x82, 0x08, traceparentBytes]);
 /** The last two bytes of it. JSON text does not contain this control character, so a search for them is fast. */
 const rare = head.subarray(1);
 
@@ -34,42 +34,44 @@ export function nextCarrier({ buf, starts, ends, count }: Items, from: number, s
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
     if (at < starts[item]) continue;
-    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf[at + rare.length + contextBytes - 1])))
+    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf[at + rare.length + traceparentBytes - 1])))
       return item;
     if (++misses > 8 + (at - starts[from]) / bytesPerMiss) return item;
   }
   return -1;
 }
 
+function hasSampledFlag(lastByte: number): boolean {
+  return (digitOf(lastByte) & 1) === 1;
+}
+
 /** A trace context for an item without one. */
 export interface Added {
   item: number;
-  context: ContextBytes;
+  traceparent: string;
 }
 
 /** Adds these contexts, which are sorted by item. All other bytes are copied unchanged. */
 export function addContexts({ buf, starts, ends }: Items, added: readonly Added[]): Uint8Array {
   if (added.length === 0) return buf;
   // The length of an item can need one more byte.
-  const room = added.length * (head.length + contextBytes + 1);
+  const room = added.length * (head.length + traceparentBytes + 1);
   const out = Buffer.allocUnsafe(room + buf.length);
   out.set(buf, room); // moving its parts forward from there needs no views
-  const view = viewOf(out);
   let at = 0;
   let copied = 0;
   const copy = (start: number, end: number): void => {
     if (end > start) out.copyWithin(at, room + start, room + end);
     at += end - start;
   };
-  for (const { item, context } of added) {
+  for (const { item, traceparent } of added) {
     let length = starts[item] - 1; // start of the item's length, in which all bytes but the last have the high bit
     while ((buf[length - 1] & 0x80) !== 0) length--;
     copy(copied, length);
-    at = putVarint(out, at, ends[item] - starts[item] + head.length + contextBytes);
+    at = putVarint(out, at, ends[item] - starts[item] + head.length + traceparentBytes);
     copy(starts[item], ends[item]);
     for (let i = 0; i < head.length; i++) out[at++] = head[i];
-    copyFew(context.view, context.at, contextBytes, view, at);
-    at += contextBytes;
+    at += out.write(traceparent, at, "latin1");
     copied = ends[item];
   }
   copy(copied, buf.length);
@@ -83,7 +85,7 @@ export function addContext(body: Uint8Array, traceparent: string): Uint8Array {
 }
 
 /** The same memory, with the methods for text and searches. */
-export function bufferOf(buf: Uint8Array): Buffer {
+function bufferOf(buf: Uint8Array): Buffer {
   return buf instanceof Buffer ? buf : Buffer.from(buf.buffer, buf.byteOffset, buf.byteLength);
 }
 

@@ -9,14 +9,20 @@ import {
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { FrameCheck } from "@corvo/protocol";
-import { isSpanContextValid, ROOT_CONTEXT } from "@opentelemetry/api";
-import { SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
+import { FrameCheck, ManualClock } from "@corvo/protocol";
+import * as api from "@opentelemetry/api";
+import {
+  AlwaysOnSampler,
+  BasicTracerProvider,
+  RandomIdGenerator,
+  type ReadableSpan,
+  SamplingDecision,
+  TraceIdRatioBasedSampler,
+} from "@opentelemetry/sdk-trace-base";
 import { afterEach, expect, it, vi } from "vitest";
 import { JobSpans } from "./job-spans.js";
-import { attribute } from "./otlp.js";
 import { Sampling } from "./sampling.js";
-import { Tracer } from "./span.js";
+import { Tracer } from "./tracer.js";
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 
@@ -25,24 +31,23 @@ const ids = Array.from({ length: 300 }, (_, i) => `job_18f4eb7f5948fcc0${i.toStr
 
 afterEach(() => void vi.restoreAllMocks());
 
-interface Ended {
-  name: string;
-  traceId: string;
-  spanId: string;
-  parentSpanId?: string;
-  links?: { spanId: string }[];
-  attributes: { key: string; value: { stringValue: string } }[];
-}
-const attributeOf = ({ attributes }: Ended, name: string) =>
-  attributes.find(({ key }) => key === name)?.value.stringValue;
-const jobIdOf = (span: Ended) => attributeOf(span, "corvo.job_id");
+const attributeOf = (span: ReadableSpan, name: string) => span.attributes[name];
+const jobIdOf = (span: ReadableSpan) => attributeOf(span, "corvo.job_id");
 
 function traced(ratio: string) {
   const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: ratio };
   const sampling = new Sampling(env, log);
-  const ended: Ended[] = [];
-  const add = (json: string | Uint8Array) => ended.push(JSON.parse(Buffer.from(json).toString()));
-  const tracer = new Tracer({ add, addEncoded: add }, sampling.ids);
+  const ended: ReadableSpan[] = [];
+  const nothing = async (): Promise<void> => {};
+  const collect = {
+    onStart() {},
+    onEnd: (span: ReadableSpan) => ended.push(span),
+    forceFlush: nothing,
+    shutdown: nothing,
+  };
+  const provider = new BasicTracerProvider({ sampler: new AlwaysOnSampler(), spanProcessors: [collect] });
+  const clock = new ManualClock();
+  const tracer = new Tracer(api, provider.getTracer("test"), clock);
   const spans = new JobSpans(tracer, sampling);
   /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
   const exchange = (
@@ -57,12 +62,12 @@ function traced(ratio: string) {
     const frame = spans.frame(caller, body, read, { traceparentOfLive: () => Buffer.from(traceparent) });
     const answer = toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response));
     frame?.answered(answer);
-    spans.fetchedByFrame(caller, performance.now(), answer);
+    spans.fetchedByFrame(caller, clock.monotonicMs(), answer);
     const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
     vi.restoreAllMocks();
     return decoded;
   };
-  return { sampling, spans, tracer, ended, exchange };
+  return { sampling, spans, clock, ended, exchange };
 }
 
 function checked(body: Uint8Array) {
@@ -130,14 +135,15 @@ it("a span keeps only the beginning of a long job ID", () => {
 });
 
 it("new traces have different IDs, which a sampler that uses the ID takes", () => {
-  const { tracer } = traced("0.01");
+  const { sampling } = traced("0.01");
   const sampler = new TraceIdRatioBasedSampler(0.01);
-  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, "", 0).context);
-  for (const context of contexts) {
-    expect(isSpanContextValid(context)).toBe(true);
-    expect(sampler.shouldSample(ROOT_CONTEXT, context.traceId).decision).toBe(SamplingDecision.RECORD_AND_SAMPLED);
+  const random = new RandomIdGenerator();
+  const traceIds = Array.from({ length: 600 }, () => sampling.sampledTraceId(random.generateTraceId()));
+  for (const traceId of traceIds) {
+    expect(api.isValidTraceId(traceId)).toBe(true);
+    expect(sampler.shouldSample(api.ROOT_CONTEXT, traceId).decision).toBe(SamplingDecision.RECORD_AND_SAMPLED);
   }
-  expect(new Set(contexts.flatMap(({ traceId, spanId }) => [traceId, spanId])).size).toBe(1200);
+  expect(new Set(traceIds).size).toBe(600);
 });
 
 it("the new jobs of a frame are sampled together, and a frame without them is no draw", () => {
@@ -150,13 +156,16 @@ it("the new jobs of a frame are sampled together, and a frame without them is no
   expect(counts).toEqual([0, 0, 0, 0, 4]);
 });
 
-it("a span ends once, with its error, and not before it began", () => {
-  const { tracer, ended } = traced("1");
-  const span = tracer.start("a", 0, undefined, attribute("a", 1), 1_798_321_083_999);
-  span.setRefusal("unavailable");
-  span.end(1_798_321_083_000);
-  span.end(1_798_321_085_000);
-  expect(ended).toMatchObject([{ endTimeUnixNano: "1798321083999000000", status: { message: "unavailable" } }]);
+it.each([
+  ["unavailable", { code: api.SpanStatusCode.ERROR, message: "unavailable" }],
+  ["not_found", { code: api.SpanStatusCode.UNSET }],
+])("a span that fails with %s ends once, and is an error only if the server is to blame", (code, status) => {
+  const { spans, clock, ended } = traced("1");
+  const { frame } = logged(spans, frameOf({ enqueues: [{ queue: "a" }] }));
+  clock.advance(1500);
+  frame.refused(code);
+  frame.refused(code);
+  expect(ended).toMatchObject([{ duration: [1, 500e6], status, attributes: { "rpc.code": code } }]);
 });
 
 /** The jobs of a frame as they are logged. */
@@ -181,14 +190,14 @@ it("jobs that differ in queue, parent, outcome or ID each have their own in thei
   const { frame, jobs } = logged(spans, frameOf({ enqueues: items }), traceparent);
   const response = { enqueuedJobIds, enqueueOutcomes: items.map(({ outcome }) => outcome) };
   frame.answered(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response)));
-  expect(new Set(ended.map(({ spanId }) => spanId)).size).toBe(items.length);
+  expect(new Set(ended.map((span) => span.spanContext().spanId)).size).toBe(items.length);
   for (const [i, { queue, word, traceparent: given }] of items.entries()) {
     const span = ended[i];
     expect([attributeOf(span, "corvo.queue"), attributeOf(span, "corvo.outcome")]).toEqual([queue, word]);
     expect(jobIdOf(span) ?? "").toBe(enqueuedJobIds[i]);
-    expect(`00-${span.traceId}-${span.parentSpanId}-01`).toBe(given || traceparent);
-    expect(span.links?.[0].spanId).toBe(given ? traceparent.slice(36, 52) : undefined);
-    expect(jobs[i].traceparent).toBe(given || `00-${span.traceId}-${span.spanId}-01`);
+    expect(`00-${span.spanContext().traceId}-${span.parentSpanContext?.spanId}-01`).toBe(given || traceparent);
+    expect(span.links[0]?.context.spanId).toBe(given ? traceparent.slice(36, 52) : undefined);
+    expect(jobs[i].traceparent).toBe(given || `00-${span.spanContext().traceId}-${span.spanContext().spanId}-01`);
   }
 });
 

@@ -1,4 +1,4 @@
-import { digitOf } from "./context-bytes.js";
+import { digitOf } from "./context.js";
 
 /** Above this number the oldest are removed, and their acks have no spans. */
 const leasesMax = 10_000;

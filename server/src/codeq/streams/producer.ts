@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
-  type CreateTask,
   type CreateAckSchema,
+  type CreateTask,
   type ProducerEvent,
   ProducerEventSchema,
   ServerEventSchema,

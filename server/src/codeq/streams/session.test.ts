@@ -1,4 +1,5 @@
 import { EmptySchema } from "@bufbuild/protobuf/wkt";
+import { ManualClock } from "@corvo/protocol";
 import type { Access, Call, MessageSink } from "@corvo/transport";
 import { expect, test } from "vitest";
 import type { Group } from "../../group.js";
@@ -23,7 +24,7 @@ test.each(["during", "after"])(
       seen.push("watched");
       return () => seen.push("forgotten");
     };
-    const group = { guard: { watch } } as unknown as Group;
+    const group = { guard: { watch }, clock: new ManualClock() } as unknown as Group;
     const out = { send() {}, end() {} } as MessageSink;
     const greeted = new Greeted(group, { onAbort } as Call, out, EmptySchema, EmptySchema).message(new Uint8Array());
     if (when === "during") reset.abort();

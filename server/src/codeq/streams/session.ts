@@ -34,7 +34,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   private readonly waiting = new Set<Promise<void>>();
   private readonly busyParts: CallParts;
   private readonly waitingParts: CallParts;
-  private readonly nameless: NodeJS.Timeout;
+  private readonly cancelHelloTimer: () => void;
   private leave = (): void => {};
 
   constructor(
@@ -44,12 +44,12 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     private readonly events: Event,
     private readonly answers: Answer,
   ) {
-    this.nameless = setTimeout(() => {
+    this.cancelHelloTimer = group.clock.after(helloMs, () => {
       out.end(refused("UNAUTHENTICATED", `no Hello within ${helloMs / 1000} s`));
-    }, helloMs);
+    });
     this.busyParts = new CallParts(stream);
     this.waitingParts = new CallParts(stream);
-    stream.onAbort(() => clearTimeout(this.nameless));
+    stream.onAbort(this.cancelHelloTimer);
   }
 
   /** Returns the caller and the answer to its first event, or throws why the stream must end. */
@@ -92,7 +92,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   /** The client sends no more. What runs is finished; what waits for tasks ends. */
   async end(): Promise<void> {
-    clearTimeout(this.nameless);
+    this.cancelHelloTimer();
     this.waitingParts.abort();
     await Promise.all([...this.busy, ...this.waiting]);
     this.leave();
@@ -100,7 +100,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   private async begin(event: MessageShape<Event>): Promise<void> {
     const [caller, answer] = await this.hello(event);
-    clearTimeout(this.nameless);
+    this.cancelHelloTimer();
     this.caller = caller;
     this.stream.identified?.(caller);
     // A request for tasks can wait for months, and the key is not checked meanwhile.

@@ -1,12 +1,11 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { JobBrief } from "@corvo/engine";
-import { timestamp } from "../../rpc/messages.js";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import {
   type Ready,
   type Result,
-  type TaskSchema,
   ServerEventSchema,
+  type TaskSchema,
   type WorkerEvent,
   WorkerEventSchema,
 } from "@corvo/gen/workerpb/worker_pb.js";
@@ -21,6 +20,7 @@ import {
   restExtensions,
 } from "@corvo/transport";
 import type { Group } from "../../group.js";
+import { timestamp } from "../../rpc/messages.js";
 import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
@@ -30,9 +30,9 @@ import { TaskHolder } from "../end.js";
 import { jobIdOf, taskIdOf } from "../ids.js";
 import { memoryOfEvent } from "../memory.js";
 import { checkOutcomes } from "../outcomes.js";
-import { batchMax, refusalText, Session } from "./session.js";
 import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
 import { wholeSeconds } from "../times.js";
+import { batchMax, refusalText, Session } from "./session.js";
 
 type Answer = MessageInitShape<typeof ServerEventSchema>;
 
@@ -132,15 +132,16 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<Answer | undefined> {
     const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
+    const { clock } = this.group;
     const attempts = new CallParts(call);
-    const rest = (part: Call): Promise<void> => pause(part, retryMs);
+    const rest = (part: Call): Promise<void> => pause(clock, part, retryMs);
     while (!call.aborted) {
       if (!this.group.replica.serving) throw refused("UNAVAILABLE", "another node leads now; connect again");
       try {
-        const startMs = performance.now();
+        const startMs = clock.monotonicMs();
         const jobs = await attempts.run((attempt) => this.claims.claim(attempt, wish));
         // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
-        if (jobs.length === 0 && performance.now() - startMs < retryMs) await attempts.run(rest);
+        if (jobs.length === 0 && clock.monotonicMs() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
         return this.deliver(jobs, count > 1, call);
       } catch (cause) {
@@ -159,7 +160,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
    * there is memory, and are given back then.
    */
   private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
-    const bytes = memoryOfEvent(jobs.reduce((sum, job) => sum + taskBytes(job), 0), jobs.length);
+    const bytes = memoryOfEvent(
+      jobs.reduce((sum, job) => sum + taskBytes(job), 0),
+      jobs.length,
+    );
     const waits = this.room !== undefined && this.heldBytes + bytes <= heldBytesMax;
     const memory = waits ? this.group.codeqMemory.forEvent(call, bytes) : undefined;
     this.heldBytes += bytes;
@@ -171,7 +175,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       memory?.set(0);
     }
     const tasks = jobs.map((job) => streamTask(job, this.caller!.tenant));
-    const event: Answer["event"] = asBatch ? { case: "taskBatch", value: { tasks } } : { case: "task", value: { task: tasks[0] } };
+    const event: Answer["event"] = asBatch
+      ? { case: "taskBatch", value: { tasks } }
+      : { case: "task", value: { task: tasks[0] } };
     // Not awaited: this function would keep the jobs in memory.
     return this.send({ event })?.then(nothing);
   }

@@ -1,0 +1,120 @@
+// Loads OpenTelemetry's SDK and sets up its tracer provider, batch processor and OTLP exporter. The SDK reads the
+// standard OTEL_* variables itself, except for those of the sampler, which `Sampling` applies.
+import type { Clock } from "@corvo/protocol";
+import type { SpanExporter } from "@opentelemetry/sdk-trace-base";
+import type { Log } from "../log.js";
+import { serverVersion } from "../version.js";
+import type { Sampling } from "./sampling.js";
+import { Tracer } from "./tracer.js";
+
+/** The SDK's default of 2,048 would drop most spans of a single large batch of jobs. */
+const queuedSpansMax = 16_384;
+/** How long a shutdown waits for the collector. */
+const closeMs = 2000;
+const warningIntervalMs = 60_000;
+const problemCharsMax = 300;
+
+export interface SdkOptions {
+  /** The URL to which spans are posted. They are printed to stdout if it is empty. */
+  url: string;
+  /** The service name to use if no variable sets one. */
+  serviceName: string;
+  sampling: Sampling;
+  clock: Clock;
+  log: Pick<Log, "warn">;
+}
+
+export interface Sdk {
+  /** The tracer for calls and their jobs. */
+  readonly http: Tracer;
+  /** The tracer for log entries. */
+  readonly store: Tracer;
+  /** Exports the remaining spans. It never rejects. */
+  close(): Promise<void>;
+}
+
+export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOptions): Promise<Sdk> {
+  const api = await import("@opentelemetry/api");
+  const sdk = await import("@opentelemetry/sdk-trace-base");
+  const { defaultResource, detectResources, envDetector, resourceFromAttributes } = await import(
+    "@opentelemetry/resources"
+  );
+  let warnedMs = Number.NEGATIVE_INFINITY;
+  const warn = (problem: string): void => {
+    if (clock.monotonicMs() - warnedMs < warningIntervalMs) return;
+    warnedMs = clock.monotonicMs();
+    log.warn("spans were not exported", { problem: problem.slice(0, problemCharsMax) });
+  };
+  const exporter = reportingFailures(url === "" ? await stdoutExporter() : await otlpExporter(url), warn);
+  const limits = process.env.OTEL_BSP_MAX_QUEUE_SIZE ? {} : { maxQueueSize: queuedSpansMax };
+  const randomIds = new sdk.RandomIdGenerator();
+  const provider = new sdk.BasicTracerProvider({
+    resource: defaultResource()
+      .merge(resourceFromAttributes({ "service.name": serviceName, "service.version": serverVersion }))
+      .merge(detectResources({ detectors: [envDetector] })),
+    sampler: new sdk.AlwaysOnSampler(),
+    idGenerator: {
+      generateSpanId: randomIds.generateSpanId,
+      generateTraceId: () => sampling.sampledTraceId(randomIds.generateTraceId()),
+    },
+    spanProcessors: [new sdk.BatchSpanProcessor(exporter, limits)],
+  });
+  const [http, store] = ["corvo/http", "corvo/store"].map((name) => new Tracer(api, provider.getTracer(name), clock));
+  // The SDK reports a full queue, and spans that the collector has rejected, only through its global logger.
+  const ignore = (): void => {};
+  api.diag.setLogger(
+    { error: warn, warn, info: ignore, debug: ignore, verbose: ignore },
+    { logLevel: api.DiagLogLevel.WARN, suppressOverrideMessage: true },
+  );
+  const close = (): Promise<void> =>
+    new Promise((resolve) => {
+      const cancel = clock.after(closeMs, () => {
+        warn("the collector did not accept the last spans in time");
+        resolve();
+      });
+      // A failed export has already been reported.
+      void provider.shutdown().catch(ignore).then(cancel).then(resolve);
+    });
+  return { http, store, close };
+}
+
+/** The batch processor reports a failure as a stack trace in JSON. This reports its message first. */
+function reportingFailures(exporter: SpanExporter, warn: (problem: string) => void): SpanExporter {
+  return {
+    export: (spans, done) =>
+      exporter.export(spans, (result) => {
+        const { error } = result;
+        if (error !== undefined) warn(error.message || String((error as NodeJS.ErrnoException).code));
+        done(result);
+      }),
+    shutdown: () => exporter.shutdown(),
+  };
+}
+
+/** Sends OTLP over HTTP, as JSON unless the variable for the protocol asks for protobuf. */
+async function otlpExporter(url: string): Promise<SpanExporter> {
+  const { OTLPExporterBase } = await import("@opentelemetry/otlp-exporter-base");
+  const http = await import("@opentelemetry/otlp-exporter-base/node-http");
+  const { JsonTraceSerializer, ProtobufTraceSerializer } = await import("@opentelemetry/otlp-transformer");
+  const protocol = process.env.OTEL_EXPORTER_OTLP_TRACES_PROTOCOL || process.env.OTEL_EXPORTER_OTLP_PROTOCOL;
+  const [serializer, type] =
+    protocol === "http/protobuf"
+      ? [ProtobufTraceSerializer, "application/x-protobuf"]
+      : [JsonTraceSerializer, "application/json"];
+  // The batch processor sends one request at a time, except at shutdown, when it sends its whole queue at once.
+  const options = { url, concurrencyLimit: Number.POSITIVE_INFINITY };
+  const settings = http.convertLegacyHttpOptions(options, "TRACES", "v1/traces", { "Content-Type": type });
+  return new OTLPExporterBase(http.createOtlpHttpExportDelegate(settings, serializer));
+}
+
+/** Prints each batch as one line of OTLP JSON. */
+async function stdoutExporter(): Promise<SpanExporter> {
+  const { JsonTraceSerializer } = await import("@opentelemetry/otlp-transformer");
+  return {
+    export(spans, done) {
+      const line = Buffer.concat([JsonTraceSerializer.serializeRequest(spans)!, Buffer.from("\n")]);
+      process.stdout.write(line, () => done({ code: 0 }));
+    },
+    shutdown: async () => {},
+  };
+}
