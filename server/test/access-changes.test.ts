@@ -27,9 +27,8 @@ async function engineOfServer(): Promise<EngineAccess> {
 
 /** Starts a fetch, and resolves when it waits. */
 async function waitingFetch(queue: string, headers: Record<string, string>): Promise<{ status: Promise<number> }> {
-  const add = vi.spyOn(WatchedCalls.prototype, "add").mockClear();
   const answer = post("/fetch", { queues: [queue], worker_id: "w", timeout: 60 }, headers);
-  await expect.poll(() => add.mock.calls.length).toBe(1);
+  await auth.server.whenFetchesWait();
   return { status: answer.then(({ status }) => status) };
 }
 

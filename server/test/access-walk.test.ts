@@ -1,22 +1,24 @@
 import { create, type DescField, ScalarType, toBinary } from "@bufbuild/protobuf";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Access, Caller, methodPath, Names, namesOf, restExtensions, Scope } from "@corvo/transport";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { accesses, fieldsThatName } from "./all-methods.js";
 import {
   callAny,
-  lettingInMs,
   type Outcome,
   type Target,
   type TransportName,
   targetOf,
   transports,
+  walkedTransports,
 } from "./call-any.js";
 import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 
 /**
- * Every method of every service × every protocol × every role × own and other namespace. Methods come from the protos,
- * so new ones are tested automatically.
+ * Calls every method with every role, from its own namespace and from others. The methods come from the protos, so new
+ * ones are tested automatically. In `npm test` the protocols take turns; a proof makes each call over all of them.
  */
 const password = "the password of the walk";
 const roles = ["readonly", "worker", "operator", "admin"] as const;
@@ -25,50 +27,42 @@ let walkedServer: Target;
 /** `role@namespace` to key. */
 const keys = new Map<string, string>();
 
-/** Time limit for calls that must be rejected. */
-const refusalMs = 20_000;
-
 /** Methods with a handler. */
 const served = new Set<string>();
+
+const nothing = (): undefined => undefined;
+let walks = 0;
+
+/** Lists the methods that have a handler, each with a transport. Each walk starts with another transport. */
+function walk(chosen: (access: Access) => boolean = () => true): [Access, TransportName][] {
+  const first = walks++;
+  return accesses
+    .filter((access) => served.has(methodPath(access.method)) && chosen(access))
+    .flatMap((access, i) => walkedTransports(access, first + i).map((one): [Access, TransportName] => [access, one]));
+}
 
 async function ask(
   transport: TransportName,
   access: Access,
   key: string | undefined,
-  fill: (field: DescField) => unknown,
-  patienceMs = lettingInMs,
-  target = walkedServer,
-): Promise<Outcome | undefined> {
-  return served.has(methodPath(access.method)) ? callAny(target, transport, access, key, fill, patienceMs) : undefined;
+  fill: (field: DescField) => unknown = nothing,
+): Promise<Outcome> {
+  // A profile of this length is rejected after the caller has been admitted, so none is recorded.
+  const values = access.method.name === "CaptureProfile" ? ({ name }: DescField) => ({ seconds: 61 })[name] : fill;
+  return (await callAny(walkedServer, transport, access, key, values))!;
 }
 
-const nothing = (): undefined => undefined;
-
-async function rest(
-  method: string,
-  path: string,
-  key: string,
-  body?: unknown,
-): Promise<{ status: number; json: never }> {
-  const response = await fetch(`${server.url}/api/v1${path}`, {
-    method,
-    headers: { "X-API-Key": key, "Content-Type": "application/json" },
-    body: body === undefined ? undefined : JSON.stringify(body),
-  });
-  const text = await response.text();
-  return {
-    status: response.status,
-    json: (text.startsWith("{") || text.startsWith("[") ? JSON.parse(text) : text) as never,
-  };
-}
+const rest = (method: string, path: string, key: string, body?: unknown) =>
+  server.rest.call(method, path.slice(1), body, { "x-api-key": key });
 
 async function stateHash(): Promise<string> {
+  await server.idle();
   return ((await rest("GET", "/cluster/status", password)).json as { state_hash: string }).state_hash;
 }
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
-  walkedServer = targetOf(server.url);
+  server = await serve({ "admin-password": password, "rate-limit-enabled": "false", "idle-fetch-sleep": "0s" });
+  walkedServer = targetOf(server);
   const { capabilities } = (await rest("GET", "/auth/whoami", password)).json as { capabilities: { method: string }[] };
   for (const one of capabilities) served.add(one.method);
   for (const namespace of ["default", "acme", "umbrella"]) {
@@ -82,188 +76,156 @@ afterAll(async () => {
   await server.stop();
 });
 
-describe.each(transports)("%s", (transport) => {
-  const canStream = transport !== "connect json" && transport !== "rest";
-  const walked = accesses.filter(
-    ({ method }) =>
-      method.methodKind === "unary" ||
-      (canStream && (transport !== "grpc-web" || method.methodKind !== "bidi_streaming")),
-  );
-
-  it("without a credential, or with a wrong one, nothing but what is for anybody", async () => {
-    for (const access of walked) {
-      for (const key of [undefined, "corvo_wrong"]) {
-        const outcome = await ask(
-          transport,
-          access,
-          key,
-          nothing,
-          access.caller === Caller.anybody ? lettingInMs : refusalMs,
-        );
-        if (outcome === undefined) continue;
-        expect([access.method.name, outcome.code === "unauthenticated"]).toEqual([
-          access.method.name,
-          access.caller !== Caller.anybody,
-        ]);
-      }
+it("without a credential, or with a wrong one, only the methods for anybody can be called", async () => {
+  for (const key of [undefined, "corvo_wrong"])
+    for (const [access, transport] of walk()) {
+      const { code } = await ask(transport, access, key);
+      expect(code === "unauthenticated", `${access.method.name} over ${transport}`).toBe(
+        access.caller !== Caller.anybody,
+      );
     }
-  });
+});
 
-  it.each(roles)("the role %s may what the table says, and refused calls change nothing", async (role) => {
-    const key = keys.get(`${role}@default`)!;
-    for (const access of walked) {
-      const may = access.roles.includes(role);
-      for (let attempt = 1; ; attempt++) {
-        const before = may ? "" : await stateHash();
-        const outcome = await ask(transport, access, key, nothing, may ? lettingInMs : refusalMs);
-        if (outcome === undefined) break;
-        expect([
-          access.method.name,
-          outcome.code !== "permission_denied" && outcome.code !== "unauthenticated",
-        ]).toEqual([access.method.name, may]);
-        // The leader may log its own entries in between (a tick, used keys), but not three times in a row.
-        if (may || (await stateHash()) === before) break;
-        expect([access.method.name, attempt]).not.toEqual([access.method.name, 3]);
-      }
-    }
-  });
+it.each(roles)("the role %s may call what the table says, and rejected calls change nothing", async (role) => {
+  const key = keys.get(`${role}@default`)!;
+  const denials = ["permission_denied", "unauthenticated"];
+  for (const [access, transport] of walk((one) => one.roles.includes(role)))
+    expect(denials, `${access.method.name} over ${transport}`).not.toContain((await ask(transport, access, key)).code);
+  const before = await stateHash();
+  for (const [access, transport] of walk((one) => !one.roles.includes(role)))
+    expect(denials, `${access.method.name} over ${transport}`).toContain((await ask(transport, access, key)).code);
+  expect(await stateHash()).toBe(before);
+});
 
-  it("what concerns the whole server is closed to other namespaces", async () => {
-    for (const access of walked.filter((one) => one.scope === Scope.cluster)) {
-      for (let attempt = 1; ; attempt++) {
-        const before = await stateHash();
-        const outcome = await ask(transport, access, keys.get("admin@acme"), nothing, refusalMs);
-        if (outcome === undefined) break;
-        expect([access.method.name, outcome.code]).toEqual([access.method.name, "permission_denied"]);
-        // As above: the leader's own entries.
-        if ((await stateHash()) === before) break;
-        expect([access.method.name, attempt]).not.toEqual([access.method.name, 3]);
-      }
-    }
-  });
+it("what concerns the whole server is closed to other namespaces", async () => {
+  const before = await stateHash();
+  for (const [access, transport] of walk((one) => one.scope === Scope.cluster)) {
+    const { code } = await ask(transport, access, keys.get("admin@acme"));
+    expect(code, `${access.method.name} over ${transport}`).toBe("permission_denied");
+  }
+  expect(await stateHash()).toBe(before);
+});
 
-  describe("things of another namespace", () => {
-    const marker = `zz-${transports.indexOf(transport)}-secret`;
-    const jobs: Record<string, string> = {};
-    const entities: string[] = [];
+describe("things of another namespace", () => {
+  const marker = "zz-secret";
+  const jobs: Record<string, string> = {};
+  const entities: string[] = [];
 
-    beforeAll(async () => {
-      const admin = keys.get("admin@acme")!;
-      const enqueue = async (queue: string, more = {}): Promise<string> => {
-        const { json } = await rest("POST", "/enqueue", admin, {
-          queue,
-          payload: { marker },
-          tags: { marker },
-          ...more,
-        });
-        return (json as { job_id: string }).job_id;
-      };
-      jobs.held = await enqueue(`${marker}.held`);
-      await rest("POST", `/jobs/${jobs.held}/hold`, admin);
-      jobs.done = await enqueue(`${marker}.done`);
-      await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 600 });
-      await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
-      jobs.active = await enqueue(`${marker}.active`);
-      await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
-      jobs.pending = await enqueue(marker);
-      // Entities that may or may not belong to a namespace: created here, and requested below.
-      for (const [path, body] of [
-        ["/batch", { callback_queue: marker, callback_payload: { marker } }],
-        ["/webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false }],
-        ["/subscriptions", { url: `http://192.0.2.1/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 }],
-        ["/approval-policies", { name: marker, queue: marker }],
-        ["/schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } }],
-        ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],
-      ] as const) {
-        const { status, json } = await rest("POST", path, admin, body);
-        const { id, batch_id, schedule } = json as { id?: string; batch_id?: string; schedule?: { id?: string } };
-        const made = id ?? batch_id ?? schedule?.id;
-        if (status < 300 && made !== undefined) entities.push(made);
-      }
-    });
-
-    const stateOf = async (): Promise<unknown> => {
-      const admin = keys.get("admin@acme")!;
-      const all = await Promise.all(Object.values(jobs).map((id) => rest("GET", `/jobs/${id}`, admin)));
-      return steady([all.map((one) => one.json), (await rest("GET", "/queues", admin)).json]);
+  beforeAll(async () => {
+    const admin = keys.get("admin@acme")!;
+    const enqueue = async (queue: string, more = {}): Promise<string> => {
+      const { json } = await rest("POST", "/enqueue", admin, {
+        queue,
+        payload: { marker },
+        tags: { marker },
+        ...more,
+      });
+      return (json as { job_id: string }).job_id;
     };
+    jobs.held = await enqueue(`${marker}.held`);
+    await rest("POST", `/jobs/${jobs.held}/hold`, admin);
+    jobs.done = await enqueue(`${marker}.done`);
+    await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 600 });
+    await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
+    jobs.active = await enqueue(`${marker}.active`);
+    await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
+    jobs.pending = await enqueue(marker);
+    // Entities that may or may not belong to a namespace: created here, and requested below.
+    for (const [path, body] of [
+      ["/batch", { callback_queue: marker, callback_payload: { marker } }],
+      ["/webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false }],
+      ["/subscriptions", { url: `http://192.0.2.1/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 }],
+      ["/approval-policies", { name: marker, queue: marker }],
+      ["/schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } }],
+      ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],
+    ] as const) {
+      const { status, json } = await rest("POST", path, admin, body);
+      const { id, batch_id, schedule } = json as { id?: string; batch_id?: string; schedule?: { id?: string } };
+      const made = id ?? batch_id ?? schedule?.id;
+      if (status < 300 && made !== undefined) entities.push(made);
+    }
+  });
 
-    it.each(["admin@umbrella", "operator@umbrella", "operator@default", "readonly@default"])(
-      "are not seen and not touched by %s",
-      async (who) => {
-        const before = await stateOf();
-        const prefix = who.endsWith("@default") ? "acme::" : "";
-        for (const access of walked) {
-          const entityFields = fieldsThatName(access.method.input, Names.entity);
-          const jobFields = fieldsThatName(access.method.input, Names.job);
-          const named = [
-            ...(jobFields ? Object.values(jobs) : [jobs.pending]).map((one) => [one, "none_1"]),
-            ...(entityFields ? entities.map((one) => [jobs.pending, one]) : []),
-          ];
-          const tryWith = async ([job, entity]: string[]): Promise<void> => {
-            const outcome = await ask(transport, access, keys.get(who), (field) => {
-              switch (namesOf(field, restExtensions)) {
-                case Names.queue:
-                  return access.method.input.fields.length > 0 ? `${prefix}${marker}` : undefined;
-                case Names.job:
-                  return job;
-                case Names.entity:
-                  return entity;
-                case Names.namespace:
-                  return undefined;
-              }
-              if (field.scalar === ScalarType.STRING && field.name === "error") return "x";
-              if (field.name === "count" || field.name === "fetch_count") return 1;
-              if (field.name === "timeout" || field.name === "lease_duration") return 1;
-              return undefined;
-            });
-            if (outcome === undefined || access.resource === "audit-logs") return;
-            // It may receive the name of its own queue and the IDs that it sent.
-            const said = outcome.said.replaceAll(job, "").replaceAll(entity, "").replaceAll(`acme::${marker}`, "");
-            if (who.endsWith("@umbrella"))
-              expect([access.method.name, said.includes(`"marker"`), said.includes("acme")]).toEqual([
-                access.method.name,
-                false,
-                false,
-              ]);
-            else expect([access.method.name, said.includes(marker)]).toEqual([access.method.name, false]);
-            for (const other of [...Object.values(jobs), ...entities])
-              expect([access.method.name, said.includes(other)]).toEqual([access.method.name, false]);
-          };
-          // A stream stays open until it is aborted, so they wait together.
-          if (access.method.methodKind !== "unary") await Promise.all(named.map(tryWith));
-          else for (const one of named) await tryWith(one);
-        }
-        expect(await stateOf()).toEqual(before);
-      },
-    );
+  const stateOf = async (): Promise<unknown> => {
+    const admin = keys.get("admin@acme")!;
+    const all = await Promise.all(Object.values(jobs).map((id) => rest("GET", `/jobs/${id}`, admin)));
+    return steady([all.map((one) => one.json), (await rest("GET", "/queues", admin)).json]);
+  };
 
-    it("lists without a question show nothing of them", async () => {
-      for (const who of ["admin@umbrella", "operator@default", "readonly@default"]) {
-        // The calls of umbrella created objects with the same short names. Only objects of acme must not be visible.
-        const secrets = [who.endsWith("@umbrella") ? `"marker"` : marker, ...Object.values(jobs), ...entities];
-        for (const access of walked.filter((one) => one.action === "read")) {
-          const patienceMs = access.resource === "audit-logs" ? refusalMs : lettingInMs; // its answer is parsed
-          const outcome = await ask(transport, access, keys.get(who), nothing, patienceMs);
-          if (outcome === undefined) continue;
-          if (access.resource === "audit-logs") {
-            // Paths are the caller's own; rows belong to its namespace.
-            const { auditLogs, audit_logs } = JSON.parse(outcome.said) as Record<string, { namespace: string }[]>;
-            expect(new Set((auditLogs ?? audit_logs).map((row) => row.namespace))).toEqual(
-              new Set([who.split("@")[1]]),
-            );
-            continue;
-          }
-          for (const secret of secrets)
-            expect([who, access.method.name, secret, outcome.said.includes(secret)]).toEqual([
-              who,
+  it("are seen by their own namespace in streams, so the walks can find them there", async () => {
+    for (const [access, transport] of walk(({ method }) => method === WorkerService.method.subscribe))
+      expect((await ask(transport, access, keys.get("admin@acme"))).said).toContain(jobs.pending);
+  });
+
+  it.each(["admin@umbrella", "operator@default", ...scaled([], ["operator@umbrella", "readonly@default"])])(
+    "are not seen and not touched by %s",
+    async (who) => {
+      const before = await stateOf();
+      const prefix = who.endsWith("@default") ? "acme::" : "";
+      for (const [access, transport] of walk()) {
+        const entityFields = fieldsThatName(access.method.input, Names.entity);
+        const jobFields = fieldsThatName(access.method.input, Names.job);
+        const named = [
+          ...(jobFields ? Object.values(jobs) : [jobs.pending]).map((one) => [one, "none_1"]),
+          ...(entityFields ? entities.map((one) => [jobs.pending, one]) : []),
+        ];
+        const tryWith = async ([job, entity]: string[]): Promise<void> => {
+          const outcome = await ask(transport, access, keys.get(who), (field) => {
+            switch (namesOf(field, restExtensions)) {
+              case Names.queue:
+                return access.method.input.fields.length > 0 ? `${prefix}${marker}` : undefined;
+              case Names.job:
+                return job;
+              case Names.entity:
+                return entity;
+              case Names.namespace:
+                return undefined;
+            }
+            if (field.scalar === ScalarType.STRING && field.name === "error") return "x";
+            if (field.name === "count" || field.name === "fetch_count") return 1;
+            if (field.name === "timeout" || field.name === "lease_duration") return 1;
+            return undefined;
+          });
+          if (access.resource === "audit-logs") return;
+          // It may receive the name of its own queue and the IDs that it sent.
+          const said = outcome.said.replaceAll(job, "").replaceAll(entity, "").replaceAll(`acme::${marker}`, "");
+          if (who.endsWith("@umbrella"))
+            expect([access.method.name, said.includes(`"marker"`), said.includes("acme")]).toEqual([
               access.method.name,
-              secret,
+              false,
               false,
             ]);
-        }
+          else expect([access.method.name, said.includes(marker)]).toEqual([access.method.name, false]);
+          for (const other of [...Object.values(jobs), ...entities])
+            expect([access.method.name, said.includes(other)]).toEqual([access.method.name, false]);
+        };
+        for (const one of named) await tryWith(one);
       }
-    });
+      expect(await stateOf()).toEqual(before);
+    },
+  );
+
+  it("lists without a question show nothing of them", async () => {
+    for (const who of ["admin@umbrella", "operator@default", "readonly@default"]) {
+      // The calls of umbrella created objects with the same short names. Only objects of acme must not be visible.
+      const secrets = [who.endsWith("@umbrella") ? `"marker"` : marker, ...Object.values(jobs), ...entities];
+      for (const [access, transport] of walk((one) => one.action === "read")) {
+        const outcome = await ask(transport, access, keys.get(who));
+        if (access.resource === "audit-logs") {
+          // Paths are the caller's own; rows belong to its namespace.
+          const { auditLogs, audit_logs } = JSON.parse(outcome.said) as Record<string, { namespace: string }[]>;
+          expect(new Set((auditLogs ?? audit_logs).map((row) => row.namespace))).toEqual(new Set([who.split("@")[1]]));
+          continue;
+        }
+        for (const secret of secrets)
+          expect([who, access.method.name, secret, outcome.said.includes(secret)]).toEqual([
+            who,
+            access.method.name,
+            secret,
+            false,
+          ]);
+      }
+    }
   });
 });
 
@@ -272,7 +234,7 @@ it("an open server takes no first key that would leave nobody who may make anoth
   const target = targetOf(open.url);
   const setKey = accesses.find(({ method }) => method.name === "SetApiKey")!;
   const key = (transport: TransportName, fields: Record<string, unknown>): Promise<Outcome | undefined> =>
-    ask(transport, setKey, undefined, (field) => ({ name: "first", ...fields })[field.name], refusalMs, target);
+    callAny(target, transport, setKey, undefined, (field) => ({ name: "first", ...fields })[field.name]);
   for (const transport of transports) {
     for (const [field, fields] of [
       ["role", {}],

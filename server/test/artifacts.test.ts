@@ -1,8 +1,10 @@
 import { existsSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
+import { ArtifactSpace } from "../src/codeq/artifact-space.js";
 import { jobIdOf } from "../src/codeq/ids.js";
 import { type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
+import { nextCall } from "./next-call.js";
 
 let server: CodeqServer;
 beforeAll(async () => {
@@ -66,5 +68,7 @@ test("files are deleted after their job, and only then", async () => {
   };
   const all = [await endWithFile(""), await endWithFile("-of-acme"), await endWithFile("")];
   await server.rest.call("DELETE", `jobs/${all[2].id}`);
-  await expect.poll(() => all.map(({ file }) => existsSync(file))).toEqual([true, true, false]);
+  // A file is deleted when two sweeps in a row have not found its job.
+  for (let i = 0; i < 2; i++) await Promise.all([nextCall(ArtifactSpace.prototype, "sweep"), server.advance(1000)]);
+  expect(all.map(({ file }) => existsSync(file))).toEqual([true, true, false]);
 });

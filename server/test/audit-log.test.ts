@@ -120,9 +120,9 @@ describe("the audit log", () => {
     await once(socket, "data");
     await new Promise((closed) => socket.end('{"jobs":[').on("close", closed).resume());
     await call("POST", "/admin/restore?format=json", { jobs: [{ queue: "imported" }] }, as(key));
-    await expect
-      .poll(async () => (await call("GET", "/audit-logs?principal=leaver", undefined, admin)).json.audit_logs)
-      .toMatchObject([{ metadata: { query: "format=json" } }]);
+    await auth.server.idle();
+    const { json } = await call("GET", "/audit-logs?principal=leaver", undefined, admin);
+    expect(json.audit_logs).toMatchObject([{ metadata: { query: "format=json" } }]);
   });
 
   it("leaves backups, exports and restores to the server's log, with their caller", async () => {

@@ -176,7 +176,7 @@ describe("a revoked key", () => {
         (error) => error.code,
       ),
     );
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await auth.server.whenFetchesWait();
     const rows = (await call("GET", "/auth/keys", undefined, admin)).json as { name: string; key_hash: string }[];
     for (const { name, key_hash } of rows)
       if (name.startsWith("gone")) await call("DELETE", "/auth/keys", { key_hash }, admin);

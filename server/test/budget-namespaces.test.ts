@@ -41,10 +41,16 @@ async function spends(who: string, cost_usd: number, more = {}): Promise<void> {
   expect((await server.rest.post(`ack/${id}`, { usage: { cost_usd } }, keys[who])).status).toBe(200);
 }
 
+/** Fetches without waiting. A job that its budget does not allow is held. */
+async function fetchOnce(who: string, queue: string): Promise<void> {
+  const claim = await server.rest.post("/v1/codeq/tasks/claim", { commands: [queue] }, keys[who]);
+  expect([200, 204]).toContain(claim.status);
+}
+
 /** State of a job of this caller after one fetch. */
 async function asked(who: string, more = {}): Promise<string> {
   const id = (await server.rest.post("enqueue", { queue: "work", ...more }, keys[who])).json.job_id;
-  await server.rest.post("fetch", { queues: ["work"], worker_id: who, timeout: 1 }, keys[who]);
+  await fetchOnce(who, "work");
   const { state } = (await server.rest.get(`jobs/${id}`, keys[who])).json;
   expect((await server.rest.call("DELETE", `jobs/${id}`, undefined, keys[who])).status).toBe(200);
   return state;
@@ -155,7 +161,7 @@ describe("a budget", () => {
   it("tells each caller of its own held jobs", async () => {
     await set("umbrella", { scope: "global", daily_usd: 0 });
     for (let i = 0; i < 3; i++) await server.rest.post("enqueue", { queue: "kept" }, keys.umbrella);
-    await server.rest.post("fetch", { queues: ["kept"], worker_id: "w", timeout: 1 }, keys.umbrella);
+    await fetchOnce("umbrella", "kept");
     const held = async (who: string) => {
       const path = `${server.url}/corvo.v1.BudgetService/ListBudgets`;
       const answer = await fetch(path, {

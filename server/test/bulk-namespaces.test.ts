@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer } from "./rest.js";
 
@@ -57,27 +58,32 @@ it("progress is for the namespace of its task", async () => {
     expect((await ask(who, "GET", path)).json.error).toBe(`bulk task "${task.bulk_operation_id}" not found`);
 });
 
-it.each(["1", "4"])("an admin's task is for admins once there are other namespaces (%s shards)", async (shards) => {
-  const { rest, stop } = await serve({ "admin-password": password, "raft-shards": shards });
-  const root = { "x-api-key": password };
-  const operator = { "x-api-key": (await rest.post("auth/keys", { name: "op", role: "operator" }, root)).json.api_key };
-  const move = async (queue: string, to: string): Promise<string> => {
-    const { job_id } = (await rest.post("enqueue", { queue }, root)).json;
-    const request = { action: "move", move_to_queue: to, job_ids: [job_id], async: true };
-    return (await rest.post("jobs/bulk", request, root)).json.bulk_operation_id;
-  };
-  const own = await move("work", "other");
-  const hidden = [await move("work", "acme::secret"), await move("acme::work", "acme::secret")];
-  const listed = async (who: typeof root) => (await rest.get("bulk", who)).json.map(({ id }: { id: string }) => id);
-  expect(await listed(operator)).toEqual([own]);
-  expect(await listed(root)).toHaveLength(3);
-  for (const id of [own, ...hidden]) {
-    const answers = [
-      await rest.get(`bulk/${id}`, operator),
-      await rest.get(`bulk/${id}/items`, operator),
-      await rest.post(`bulk/${id}/cancel`, {}, operator),
-    ];
-    expect(answers.map(({ status }) => status)).toEqual(Array(3).fill(id === own ? 200 : 404));
-  }
-  await stop();
-});
+it.each(scaled(["1"], ["1", "4"]))(
+  "an admin's task is for admins once there are other namespaces (%s shards)",
+  async (shards) => {
+    const { rest, stop } = await serve({ "admin-password": password, "raft-shards": shards });
+    const root = { "x-api-key": password };
+    const operator = {
+      "x-api-key": (await rest.post("auth/keys", { name: "op", role: "operator" }, root)).json.api_key,
+    };
+    const move = async (queue: string, to: string): Promise<string> => {
+      const { job_id } = (await rest.post("enqueue", { queue }, root)).json;
+      const request = { action: "move", move_to_queue: to, job_ids: [job_id], async: true };
+      return (await rest.post("jobs/bulk", request, root)).json.bulk_operation_id;
+    };
+    const own = await move("work", "other");
+    const hidden = [await move("work", "acme::secret"), await move("acme::work", "acme::secret")];
+    const listed = async (who: typeof root) => (await rest.get("bulk", who)).json.map(({ id }: { id: string }) => id);
+    expect(await listed(operator)).toEqual([own]);
+    expect(await listed(root)).toHaveLength(3);
+    for (const id of [own, ...hidden]) {
+      const answers = [
+        await rest.get(`bulk/${id}`, operator),
+        await rest.get(`bulk/${id}/items`, operator),
+        await rest.post(`bulk/${id}/cancel`, {}, operator),
+      ];
+      expect(answers.map(({ status }) => status)).toEqual(Array(3).fill(id === own ? 200 : 404));
+    }
+    await stop();
+  },
+);

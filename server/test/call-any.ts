@@ -6,21 +6,43 @@ import {
   createGrpcWebTransport,
   Http2SessionManager,
 } from "@connectrpc/connect-node";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Access, restBindings, restExtensions } from "@corvo/transport";
+import { scaled } from "../../tools/scale.js";
 import { cleanUps } from "./clean-up.js";
+import type { TestServer } from "./harness.js";
+import { Rest } from "./rest.js";
 
 /** Calls any method over any transport. A function fills the request field by field; `null` omits a message. */
 export const transports = ["connect", "connect json", "grpc", "grpc-web", "rest"] as const;
 export type TransportName = (typeof transports)[number];
 
+/** The transports that can carry a method. */
+function transportsOf({ method }: Access): TransportName[] {
+  if (method.methodKind === "unary")
+    return transports.filter((one) => one !== "rest" || restBindings(method, restExtensions).length > 0);
+  return method.methodKind === "bidi_streaming" ? ["connect", "grpc"] : ["connect", "grpc", "grpc-web"];
+}
+
+/** The transports over which a walk calls a method: in `npm test` they take turns, and a proof uses all. */
+export function walkedTransports(access: Access, turn: number): TransportName[] {
+  const all = transportsOf(access);
+  return scaled([all[turn % all.length]], all);
+}
+
 /** Target of calls, for every transport. */
 export interface Target {
-  url: string;
+  rest: Rest;
+  /** With a server, a call that would wait for jobs or events is ended as soon as it waits. */
+  server: TestServer | undefined;
   rpc: Map<TransportName, Transport>;
 }
 
 /** Connections are closed after the test file. */
-export function targetOf(url: string): Target {
+export function targetOf(to: string | TestServer): Target {
+  const [url, server] = typeof to === "string" ? [to, undefined] : [to.url, to];
+  const rest = new Rest(Number(new URL(url).port));
+  cleanUps.push(() => rest.close());
   const http2 = (): { baseUrl: string; httpVersion: "2"; sessionManager: Http2SessionManager } => {
     const sessionManager = new Http2SessionManager(url);
     cleanUps.push(() => sessionManager.abort());
@@ -32,7 +54,7 @@ export function targetOf(url: string): Target {
     ["grpc", createGrpcTransport(http2())],
     ["grpc-web", createGrpcWebTransport(http2())],
   ]);
-  return { url, rpc };
+  return { rest, server, rpc };
 }
 
 /** Result of a call: `ok` or the code, and the full response. */
@@ -43,25 +65,35 @@ export interface Outcome {
 
 const codeOfStatus: Record<number, string> = { 401: "unauthenticated", 403: "permission_denied" };
 
-/** How long an accepted call may run before it is aborted. */
+/** How long a stream that never ends stays open, if the target has no server that could say when it waits. */
 export const lettingInMs = 400;
 
-/** Undefined: the method does not support this transport. */
+/** These streams stay open until their caller leaves. */
+const endless = ["corvo.v1.WorkerService.Subscribe", "corvo.v1.LiveService.Watch"];
+
+/**
+ * Calls a method, and returns undefined if the transport cannot carry it. A call that is still open after `patienceMs`
+ * is aborted and counts as accepted.
+ */
 export async function callAny(
   target: Target,
   transport: TransportName,
   { method }: Access,
   key: string | undefined,
   fill: (field: DescField) => unknown,
-  patienceMs = lettingInMs,
+  patienceMs?: number,
   more: Record<string, string> = {},
 ): Promise<Outcome | undefined> {
+  const { server } = target;
   const headers: Record<string, string> = key === undefined ? more : { ...more, "X-API-Key": key };
   const message = filled(method.input, fill);
-  if (transport === "rest") return overRest(method, headers, message, patienceMs, target.url);
   const abort = new AbortController();
-  const timer = setTimeout(() => abort.abort(), patienceMs);
+  const timer = patienceMs === undefined ? undefined : setTimeout(() => abort.abort(), patienceMs);
+  const mayWaitForJobs = server !== undefined && /^(Fetch|FetchBatch|StreamLifecycle)$/.test(method.name);
+  if (mayWaitForJobs) void server.whenFetchesWait().then(() => abort.abort());
+  let said = "";
   try {
+    if (transport === "rest") return await overRest(target.rest, method, headers, message, abort.signal);
     const to = target.rpc.get(transport)!;
     if (method.methodKind === "unary") {
       const answer = await to.unary(method as never, abort.signal, undefined, headers, message as never);
@@ -69,29 +101,37 @@ export async function callAny(
     }
     const input = (async function* () {
       yield message as never;
-      if (method.methodKind === "bidi_streaming") await new Promise((resolve) => setTimeout(resolve, 100));
     })();
     const answer = await to.stream(method as never, abort.signal, undefined, headers, input);
-    let said = "";
+    if (server !== undefined && endless.includes(`${method.parent.typeName}.${method.name}`))
+      void whenAllIsSent(server, to).then(() => abort.abort());
     for await (const one of answer.message) said += JSON.stringify(toJson(method.output, one as never));
     return { code: "ok", said };
   } catch (thrown) {
     const error = ConnectError.from(thrown);
-    if (abort.signal.aborted && (error.code === Code.Canceled || error.code === Code.DeadlineExceeded))
-      return { code: "ok", said: "" };
-    return { code: Code[error.code].replaceAll(/(?<!^)([A-Z])/g, "_$1").toLowerCase(), said: error.rawMessage };
+    if (abort.signal.aborted && (transport === "rest" || error.code === Code.Canceled)) return { code: "ok", said };
+    if (transport === "rest") throw thrown;
+    const code = Code[error.code].replaceAll(/(?<!^)([A-Z])/g, "_$1").toLowerCase();
+    return { code, said: said + error.rawMessage };
   } finally {
     clearTimeout(timer);
+    if (mayWaitForJobs) await server.whenFetchesWait(0);
   }
 }
 
-/** Undefined: the method has no route, or its response never ends. */
+/** Resolves when the server has sent all that it has for an open stream, and a later response has followed it. */
+async function whenAllIsSent(server: TestServer, connection: Transport): Promise<void> {
+  await server.idle();
+  await connection.unary(WorkerService.method.getServerInfo, undefined, undefined, undefined, {});
+}
+
+/** Undefined: the method has no route. */
 async function overRest(
+  rest: Rest,
   method: DescMethod,
   headers: Record<string, string>,
   message: Record<string, unknown>,
-  patienceMs: number,
-  url: string,
+  signal: AbortSignal,
 ): Promise<Outcome | undefined> {
   const binding = restBindings(method, restExtensions)[0];
   if (binding === undefined) return undefined;
@@ -104,21 +144,11 @@ async function overRest(
     for (const [name, value] of Object.entries(json)) if (typeof value !== "object") query.set(name, String(value));
   const body = binding.body === "none" ? undefined : restText(json);
   const sent = body === undefined ? headers : { "content-type": "application/json", ...headers };
-  let response: Response;
-  try {
-    response = await fetch(`${url}/${path}?${query}`, {
-      method: binding.verb,
-      headers: sent,
-      body,
-      signal: AbortSignal.timeout(Math.max(1000, patienceMs)),
-    });
-  } catch (thrown) {
-    // a long poll, so the call was accepted
-    if ((thrown as Error).name === "TimeoutError") return { code: "ok", said: "" };
-    throw thrown;
-  }
-  const said = await response.text();
-  return { code: codeOfStatus[response.status] ?? (response.status < 400 ? "ok" : "other"), said };
+  const response = rest.call(binding.verb, `/${path}?${query}`, body, sent);
+  const giveUp = (): void => response.abort();
+  signal.addEventListener("abort", giveUp);
+  const { status, text } = await response.finally(() => signal.removeEventListener("abort", giveUp));
+  return { code: codeOfStatus[status] ?? (status < 400 ? "ok" : "other"), said: text };
 }
 
 /** Like JSON.stringify, but JSON text in `*_json` members is inserted as a value, as in REST. */

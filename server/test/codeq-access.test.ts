@@ -85,6 +85,7 @@ test("a subscriber learns of a task that comes within its interval when that is 
   await receiver.until((received) => received.length === 1);
   await worker.take("again");
   await producer.add("again");
+  await server.advance(1000);
   const told = await receiver.until((received) => received.length === 2);
   expect(told.map(({ json }) => [json.eventType, json.queueDepth])).toEqual(Array(2).fill(["again", 1]));
   await receiver.stop();
@@ -187,22 +188,22 @@ describe("administrators", () => {
     await producer.add(command);
     await worker.post(`tasks/${await worker.take(command)}/result`, { status: "COMPLETED", result: {} });
     const lines = async () => (await server.rest.get("/metrics")).text.replaceAll(command, "M").split("\n");
-    await expect
-      .poll(lines)
-      .toEqual(
-        expect.arrayContaining([
-          'codeq_task_created_total{command="M"} 2',
-          'codeq_task_claimed_total{command="M"} 1',
-          'codeq_task_completed_total{command="M",status="COMPLETED"} 1',
-          'codeq_task_processing_latency_seconds_bucket{command="M",status="COMPLETED",le="3600"} 1',
-          'codeq_task_processing_latency_seconds_count{command="M",status="COMPLETED"} 1',
-          'codeq_webhook_deliveries_total{kind="queue_ready",command="M",outcome="success"} 1',
-          'codeq_webhook_deliveries_total{kind="task_result",command="M",outcome="success"} 1',
-          'codeq_queue_depth{command="M",queue="ready"} 1',
-          'codeq_dlq_depth{command="GENERATE_CREATIVE"} 0',
-          'codeq_subscriptions_active{command="M"} 1',
-        ]),
-      );
+    await receiver.until((received) => received.length === 2);
+    await server.idle();
+    expect(await lines()).toEqual(
+      expect.arrayContaining([
+        'codeq_task_created_total{command="M"} 2',
+        'codeq_task_claimed_total{command="M"} 1',
+        'codeq_task_completed_total{command="M",status="COMPLETED"} 1',
+        'codeq_task_processing_latency_seconds_bucket{command="M",status="COMPLETED",le="3600"} 1',
+        'codeq_task_processing_latency_seconds_count{command="M",status="COMPLETED"} 1',
+        'codeq_webhook_deliveries_total{kind="queue_ready",command="M",outcome="success"} 1',
+        'codeq_webhook_deliveries_total{kind="task_result",command="M",outcome="success"} 1',
+        'codeq_queue_depth{command="M",queue="ready"} 1',
+        'codeq_dlq_depth{command="GENERATE_CREATIVE"} 0',
+        'codeq_subscriptions_active{command="M"} 1',
+      ]),
+    );
     await receiver.stop();
   });
 

@@ -3,10 +3,10 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { encodeEnvelope } from "@connectrpc/connect/protocol";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
 import { expect, onTestFinished, test } from "vitest";
+import { TaskClaims } from "../src/codeq/claim.js";
 import { encode } from "../src/rpc/messages.js";
 import { devToken, serveCodeq } from "./codeq-server.js";
-
-const patience = { timeout: 20_000 };
+import { nextCall } from "./next-call.js";
 
 test.each(["dies", "reads at last"])("tasks for a worker that does not read are not lost if it %s", async (end) => {
   const server = await serveCodeq(devToken);
@@ -23,17 +23,23 @@ test.each(["dies", "reads at last"])("tasks for a worker that does not read are 
   for (let i = 0; i < 20; i++) send({ event: { case: "ready", value: { commands: ["slow"], leaseSeconds: 3600 } } });
   // The server reads no more events once its buffer is full, so all must have arrived before.
   send({ event: { case: "ready", value: { commands: ["last"] } } });
+  await server.whenFetchesWait(21);
   await client.add("last");
-  await expect.poll(() => queue("last"), patience).toMatchObject({ inProgress: 1 });
+  await server.idle();
+  expect(await queue("last")).toMatchObject({ inProgress: 1 });
   for (let i = 0; i < 20; i++) await client.add("slow", { payload: "x".repeat(200_000), maxAttempts: 1 });
-  await expect.poll(() => queue(), patience).toMatchObject({ inProgress: 20 });
+  await server.idle();
+  expect(await queue()).toMatchObject({ inProgress: 20 });
   if (end === "dies") {
+    const givenBack = nextCall(TaskClaims.prototype, "giveBackAll");
     session.destroy();
+    await givenBack;
+    await server.idle();
     // The others are in the send buffer.
-    await expect.poll(async () => (await queue()).ready, patience).toBeGreaterThanOrEqual(12);
+    expect((await queue()).ready).toBeGreaterThanOrEqual(12);
   } else {
     let bytes = 0;
-    stream.on("data", ({ length }) => (bytes += length));
-    await expect.poll(() => Math.floor(bytes / 200_000), patience).toBe(20);
+    for await (const { length } of stream) if ((bytes += length) >= 20 * 200_000) break;
+    expect(Math.floor(bytes / 200_000)).toBe(20);
   }
 });

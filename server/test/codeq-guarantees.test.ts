@@ -1,7 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { withVirtualClock } from "../src/index.js";
 import { issuer } from "./codeq-issuer.js";
 import { devToken, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
@@ -38,7 +37,7 @@ test("a JWT has one rate limit, however its signature is written", async () => {
   const CODEQ_CONFIG_PATH = join(temporaryDirectory(), "codeq.yaml");
   writeFileSync(CODEQ_CONFIG_PATH, "rateLimit: { producer: { requestsPerMinute: 1, burstSize: 1 } }");
   const env = { CODEQ_CONFIG_PATH, IDENTITY_JWKS_URL: people.jwksUrl, IDENTITY_ISSUER: people.name };
-  const server = await serveCodeq(env, {}, undefined, withVirtualClock);
+  const server = await serveCodeq(env);
   const add = async (token: string) => (await server.as(token).post("tasks", { command: "x", payload: 1 })).status;
   const token = await people.sign({});
   // The last character of 256 bytes in Base64 has four bits that mean nothing.
@@ -47,12 +46,12 @@ test("a JWT has one rate limit, however its signature is written", async () => {
 });
 
 test("time decides: a task for later is delivered then, and a lease that expires is a failure", async () => {
-  const server = await serveCodeq(testTokens, {}, undefined, withVirtualClock);
+  const server = await serveCodeq(testTokens);
   const receiver = await new Receiver().start();
   const [producer, worker] = [server.as("producer"), server.as("worker")];
-  const advance = (seconds: number) => server.rest.post("dev/clock", { duration_ms: seconds * 1000, settle: false });
+  const advance = (seconds: number) => server.advance(seconds * 1000);
   const days = 86_400;
-  const runAt = new Date(Date.now() + 3 * days * 1000).toISOString();
+  const runAt = new Date(server.clock.nowMs() + 3 * days * 1000).toISOString();
   const webhook = receiver.url;
   const id = await producer.add("later", { runAt, maxAttempts: 1, webhook });
   const claim = (waitSeconds = 0) => worker.post("tasks/claim", { commands: ["later"], leaseSeconds: 60, waitSeconds });
@@ -82,11 +81,12 @@ test("load tests with one token for all roles get each task once, and none of th
 
 test("with `attemptCounting: codeq`, a NACK and an expired lease count as attempts, too", async () => {
   const settings = { ...testTokens, ATTEMPT_COUNTING: "codeq", BACKOFF_POLICY: "linear" };
-  const server = await serveCodeq(settings, {}, undefined, withVirtualClock);
+  const server = await serveCodeq(settings);
   const worker = server.as("worker");
   const id = await server.as("producer").add("twice");
   const claim = async () => {
-    await server.rest.post("dev/clock", { duration_ms: 3_600_000, settle: false });
+    // The lease expires in the first step, and the delay before the next attempt passes in the second.
+    for (let step = 0; step < 2; step++) await server.advance(3_600_000);
     return (await worker.post("tasks/claim", { commands: ["twice"] })).json;
   };
   expect(await claim()).toMatchObject({ attempts: 1, maxAttempts: 5 });

@@ -15,11 +15,11 @@ import { Verb } from "@corvo/protocol";
 import { Replica } from "@corvo/replica";
 import { accessOf, restBindings, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { TaskClaims } from "../src/codeq/claim.js";
-import { JobEnds } from "../src/codeq/wait.js";
+import { Guard } from "../src/interceptors/authorize.js";
 import { accesses } from "./all-methods.js";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { nextCall } from "./next-call.js";
 
 /** A credential of Corvo is held to the same rules in codeQ's API as in Corvo's own. */
 
@@ -152,15 +152,15 @@ test("signing out ends all calls that wait", async () => {
   const session = await signIn(await newKey("worker"));
   const withoutQueues = await signIn(await newKey("worker", { namespace: "empty" }));
   const { id } = (await server.rest.post("/v1/codeq/tasks", { command: "never", payload: 1 }, session)).json;
-  const waits = [vi.spyOn(JobEnds.prototype, "wait"), vi.spyOn(TaskClaims.prototype, "claim")];
-  onTestFinished(() => void vi.restoreAllMocks());
+  const readerWaits = nextCall(Guard.prototype, "watch", (_, rule) => rule?.resource === "jobs");
   const waiting = [
     server.rest.get(`/v1/codeq/tasks/${id}/result?waitSeconds=60`, session),
     server.rest.post("/v1/codeq/tasks/claim", { commands: ["none"], waitSeconds: 30 }, session),
     server.rest.post("/v1/codeq/tasks/claim", { waitSeconds: 30 }, withoutQueues),
   ];
-  await expect.poll(() => waits.map(({ mock }) => mock.calls.length)).toEqual([1, 2]);
+  await Promise.all([readerWaits, server.whenFetchesWait(), server.clock.whenTimerIsSet(100)]);
   for (const one of [session, withoutQueues]) await server.rest.call("DELETE", "auth/session", undefined, one);
+  await server.advance(100); // A claim without queues pauses for this long.
   expect((await Promise.all(waiting)).map(({ status }) => status)).toEqual([401, 401, 401]);
 });
 

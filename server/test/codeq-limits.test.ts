@@ -3,14 +3,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { RawHttp1, request1 } from "../../packages/transport/test/http1.js";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
-import { withVirtualClock } from "../src/index.js";
 import { placeIn, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
 
 test("each valid token has a bucket of its own, and others have none", async () => {
   const CODEQ_CONFIG_PATH = join(temporaryDirectory(), "codeq.yaml");
   writeFileSync(CODEQ_CONFIG_PATH, "rateLimit: { producer: { requestsPerMinute: 1, burstSize: 2 } }");
-  const server = await serveCodeq({ ...testTokens, CODEQ_CONFIG_PATH }, {}, undefined, withVirtualClock);
+  const server = await serveCodeq({ ...testTokens, CODEQ_CONFIG_PATH });
   const add = (token: string) => server.as(token).post("tasks", { command: "limited", payload: 1 });
   for (let i = 0; i < 5; i++) expect((await add("invented")).status).toBe(401);
   expect([(await add("producer")).status, (await add("producer")).status]).toEqual([202, 202]);

@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { serveCodeq } from "./codeq-server.js";
 
-// Create, claim and result write their JSON themselves. Reads take the general way, and results come from the archive there.
+// The responses to create, claim and result must have the same bytes as a later read of the task.
 
 const ascii = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code));
-const texts = [...ascii, "é\u2028😀", "long".repeat(3000)];
+const texts = [...scaled([ascii.join(""), '"', "<", "\\"], ascii), "é\u2028😀", "long".repeat(3000)];
 
-test.each(["1", "2"])(
+test.each(scaled(["1"], ["1", "2"]))(
   "a task and its result have the same bytes as when they are read, with %s shards",
   async (shards) => {
     const server = await serveCodeq(undefined, { "raft-shards": shards });

@@ -123,5 +123,6 @@ test("a subscription tells nothing after its key has lost access", async () => {
   // Groups are told last.
   await subscribe("valid", inGroup);
   await server.rest.post("enqueue", { queue: "news" }, admin);
-  await expect.poll(() => post.mock.calls.map(([url]) => url)).toEqual(["http://127.0.0.1:1/valid"]);
+  await server.idle();
+  expect(post.mock.calls.map(([url]) => url)).toEqual(["http://127.0.0.1:1/valid"]);
 });

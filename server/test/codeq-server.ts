@@ -1,9 +1,7 @@
 import { ArtifactSpace } from "../src/codeq/artifact-space.js";
-import { resolveServerOptions, type ServerOptions, startServer } from "../src/index.js";
-import { cleanUps } from "./clean-up.js";
-import { temporaryDirectory } from "./harness.js";
-import { type Answer, Rest } from "./rest.js";
-import { smallFiles } from "./small-files.js";
+import type { ServerOptions } from "../src/index.js";
+import { serve, type TestServer } from "./harness.js";
+import type { Answer, Rest } from "./rest.js";
 
 const scopes = ["claim", "heartbeat", "abandon", "nack", "result", "subscribe"].map((name) => `codeq:${name}`);
 
@@ -76,49 +74,20 @@ export class CodeqClient {
   }
 }
 
-export interface CodeqServer {
-  url: string;
-  port: number;
-  dir: string;
-  rest: Rest;
+export interface CodeqServer extends TestServer {
   as(token: string): CodeqClient;
-  /** Of the streams, if the settings open them. */
+  /** The ports of the streams, if the settings open them. */
   streamPorts: number[];
-  /** The number of claims that wait for a task. */
-  waitingClaims(): Promise<number>;
-  stop(): Promise<void>;
 }
 
-/** A server with the settings of codeQ, in this process. */
+/** Starts a server with codeQ's settings, given as environment variables. */
 export async function serveCodeq(
   env: Record<string, string> = testTokens,
   flags: Record<string, string> = {},
-  dir = temporaryDirectory(),
-  change: (options: ServerOptions) => ServerOptions = (options) => options,
+  dir?: string,
+  configure?: (options: ServerOptions) => ServerOptions,
 ): Promise<CodeqServer> {
-  const given = {
-    bind: "127.0.0.1:0",
-    "data-dir": dir,
-    ...smallFiles,
-    "webhook-allow-private": "true",
-  };
-  const silent = (): void => {};
-  const streamPorts: number[] = [];
-  const debug = (message: string, fields?: Record<string, unknown>): void => {
-    if (message.includes("codeQ's streams")) streamPorts.push(Number(fields?.port));
-  };
-  const log = { debug, info: silent, warn: silent, error: silent };
-  const server = await startServer(change(resolveServerOptions({ ...given, ...flags }, env)), log);
-  const { port } = server.address;
-  const rest = new Rest(port);
-  let stopped: Promise<void> | undefined;
-  const stop = (): Promise<void> => {
-    rest.close();
-    return (stopped ??= server.stop());
-  };
-  cleanUps.push(stop);
-  const waitingClaims = async (): Promise<number> =>
-    Number(/^corvo_fetch_waiters (\d+)/m.exec((await rest.get("metrics")).text)?.[1]);
-  const as = (token: string): CodeqClient => new CodeqClient(rest, token);
-  return { url: `http://127.0.0.1:${port}`, port, dir, rest, as, streamPorts, waitingClaims, stop };
+  const server = await serve({ "webhook-allow-private": "true", ...flags }, dir, { env, configure });
+  const streamPorts = server.lines.flatMap((line) => /codeQ's streams.* port=(\d+)/.exec(line)?.[1] ?? []).map(Number);
+  return { ...server, streamPorts, as: (token) => new CodeqClient(server.rest, token) };
 }

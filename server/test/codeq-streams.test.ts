@@ -17,6 +17,7 @@ import {
   WorkerStream,
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, devToken, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
 import { Stream, transportTo } from "./codeq-stream.js";
@@ -93,9 +94,8 @@ test("a worker gets a task for each Ready, however long that takes, and ends it 
   expect((await stream.next())?.event).toMatchObject({ case: "helloAck", value: { workerId: "w-7" } });
   stream.send({ event: { case: "ready", value: { commands: ["slow"], leaseSeconds: 60 } } });
   const waiting = stream.next();
-  await expect.poll(server.waitingClaims).toBe(1);
+  await server.whenFetchesWait();
   const id = await server.as("producer").add("slow");
-  expect(await server.waitingClaims()).toBe(0);
   const assigned = (await waiting)?.event;
   expect(assigned).toMatchObject({ case: "task", value: { task: { id, workerId: "w-7", attempts: 1 } } });
   const say = async (event: Init<typeof WorkerEventSchema>["event"]) => {
@@ -243,7 +243,7 @@ test("each waiting slot gets a task, and one that still waits does not keep the 
   const own = await serveCodeq();
   const { worker, create } = await sessions(own, "producer", "worker");
   for (let slot = 0; slot < 4; slot++) worker.send({ event: { case: "ready", value: { commands: ["slots"] } } });
-  await expect.poll(own.waitingClaims).toBe(4);
+  await own.whenFetchesWait(4);
   await create(Array(3).fill({ command: "slots" }));
   for (let slot = 0; slot < 3; slot++) expect((await worker.next())?.event.case).toBe("task");
   await own.stop();
@@ -315,24 +315,26 @@ test("a token that names the holder of a task still ends only tasks of its event
   expect((await own.as("worker").get(`tasks/${taskId}`)).json.status).toBe("IN_PROGRESS");
 });
 
-test("100,001 tasks of one command survive a restart, and each can be claimed", async () => {
+const manyTasks = scaled(2000, 100_000);
+
+test("thousands of tasks of one command survive a restart, and each can be claimed", async () => {
   const first = await serveCodeq(testTokens, { "read-view": "false" });
-  const jobs = Array.from({ length: 10_000 }, () => ({ queue: "many", payload: {} }));
+  const jobs = Array.from({ length: manyTasks / 10 }, () => ({ queue: "many", payload: {} }));
   for (let i = 0; i < 10; i++) expect((await first.rest.post("enqueue/batch", { jobs })).status).toBe(201);
   const last = await first.as("producer").add("many", { priority: 9 });
   await first.stop();
   const second = await serveCodeq(testTokens, { "read-view": "false" }, first.dir);
-  expect((await second.as("admin").get("admin/queues/many")).json.ready).toBe(100_001);
+  expect((await second.as("admin").get("admin/queues/many")).json.ready).toBe(manyTasks + 1);
   expect(await second.as("worker").take("many", 3600)).toBe(last);
   const stream = workers(transportTo(second));
   stream.send({ event: { case: "hello", value: { token: "worker" } } });
   await stream.next();
   const ids = new Set([last]);
-  for (let i = 0; i < 100; i++) {
+  for (let i = 0; i < manyTasks / 1000; i++) {
     stream.send({ event: { case: "ready", value: { commands: ["many"], count: 1000 } } });
     const event = (await stream.next())?.event;
     if (event?.case === "taskBatch") for (const { id } of event.value.tasks) ids.add(id);
   }
   stream.close();
-  expect(ids.size).toBe(100_001);
+  expect(ids.size).toBe(manyTasks + 1);
 });

@@ -85,7 +85,7 @@ const completed = ({ ids }: Target) => ids.map((taskId) => ({ taskId, status: "C
 const failed = ({ ids }: Target) => ids.map((taskId) => ({ taskId, status: "FAILED", error: "e" }));
 const named = ({ ids }: Target) => ids.map((taskId) => ({ taskId }));
 
-/** Plain batches have code of their own, so both forms are sent. */
+/** A batch that is rejected is repeated item by item, so single items and batches are both sent. */
 const events: Record<string, [Step["names"], (target: Target) => JsonObject[]]> = {
   create: ["command", tasksOf],
   createBatch: ["command", (target) => tasksOf(target).map((task) => ({ tasks: [task] }))],

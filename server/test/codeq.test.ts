@@ -1,7 +1,6 @@
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
 import { jobIdOf } from "../src/codeq/ids.js";
-import { withVirtualClock } from "../src/index.js";
 import { type CodeqClient, type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
 import { serve, temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
@@ -109,9 +108,8 @@ describe("tasks", () => {
 
   test("wake a waiting claim at once, not at the end of its wait", async () => {
     const waiting = worker.post("tasks/claim", { commands: ["wake"], waitSeconds: 30 });
-    await expect.poll(server.waitingClaims).toBe(1);
+    await server.whenFetchesWait();
     const id = await producer.add("WAKE");
-    expect(await server.waitingClaims()).toBe(0);
     await producer.add("after"); // comes after the claim in the log
     expect((await producer.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
     expect((await waiting).json.id).toBe(id);
@@ -119,7 +117,9 @@ describe("tasks", () => {
 
   test("are found by a claim for any command, also if their command is new", async () => {
     const waiting = server.as("worker-of-acme").post("tasks/claim", { waitSeconds: 30 });
+    await server.clock.whenTimerIsSet(100); // It looks for new queues after this time.
     const id = await server.as("producer-of-acme").add("any");
+    await server.advance(100);
     expect((await waiting).json.id).toBe(id);
   });
 
@@ -175,7 +175,7 @@ describe("a worker", () => {
     const id = await worker.take("beat", 600);
     expect((await worker.post(`tasks/${id}/heartbeat`, { extendSeconds: 3000 })).json).toEqual({ ok: true });
     const { leaseUntil } = (await worker.get(`tasks/${id}`)).json;
-    expect(Date.parse(leaseUntil) - Date.now()).toBeGreaterThan(2_900_000);
+    expect(Date.parse(leaseUntil) - server.clock.nowMs()).toBeGreaterThan(2_900_000);
     const of = async (who: CodeqClient, path: string, body: unknown = {}): Promise<unknown[]> => {
       const { status, json } = await who.post(`tasks/${path}`, body);
       return [status, json.error];
@@ -200,8 +200,6 @@ describe("a worker", () => {
   });
 
   test("refuses a task: it comes later, and at last it is a dead letter with a result", async () => {
-    const still = await serveCodeq(testTokens, {}, undefined, withVirtualClock);
-    const [producer, worker, admin] = [still.as("producer"), still.as("worker"), still.as("admin")];
     const id = await producer.add("nack", { maxAttempts: 2 });
     await worker.take("nack");
     const again = await worker.post(`tasks/${id}/nack`, { delaySeconds: 1, reason: "busy" });
@@ -211,7 +209,7 @@ describe("a worker", () => {
       lastKnownLocation: "DELAYED_ZSET",
     });
     expect((await worker.post(`tasks/${id}/nack`, {})).json).toEqual({ error: "not-owner" });
-    await still.rest.post("dev/clock", { duration_ms: 1000, settle: false });
+    await server.advance(1000);
     expect(await worker.take("nack")).toBe(id);
     expect((await worker.post(`tasks/${id}/nack`, {})).json).toEqual({ status: "dlq", delaySeconds: 0 });
     const { json } = await producer.get(`tasks/${id}/result`);
@@ -235,10 +233,12 @@ describe("a worker", () => {
     const [first, second] = [await producer.add("two"), await producer.add("two")];
     const read = (id: string, seconds: number) => producer.get(`tasks/${id}/result?waitSeconds=${seconds}`);
     const readers = Promise.all([read(first, 60), read(first, 60)]);
-    const other = read(second, 1);
+    const other = read(second, 7);
+    await server.clock.whenTimerIsSet(7000);
     expect(await worker.take("two")).toBe(first);
     await worker.post(`tasks/${first}/result`, { status: "COMPLETED", result: { n: 1 } });
     expect((await readers).map(({ json }) => json.result.result)).toEqual([{ n: 1 }, { n: 1 }]);
+    await server.advance(7000);
     expect(await other).toMatchObject({ status: 404, json: { error: "result not found" } });
   });
 
@@ -307,6 +307,7 @@ describe("callbacks", () => {
     await worker.post(`tasks/${ids[0]}/result`, { status: "COMPLETED", result: { big: 1 } });
     await worker.take("call");
     expect((await worker.post(`tasks/${ids[1]}/nack`, { reason: "no" })).json.status).toBe("dlq");
+    await server.advance(10_000); // The first attempt failed, and is repeated.
     await receiver.until((received) => received.length === 3);
     const said = receiver.received.map(({ json }) => json);
     expect(said).toContainEqual({
@@ -334,11 +335,11 @@ describe("callbacks", () => {
     await producer.add(action, { webhook: receiver.url, maxAttempts: 1 });
     await worker.post(`tasks/${await worker.take(action)}/nack`, { reason: "no" });
     const [first] = await receiver.until((received) => received.length > 0);
-    await expect
-      .poll(async () => JSON.stringify((await admin.get(`admin/dlq/${action}`)).json))
-      .toContain(first.json.taskId);
+    await server.idle();
+    expect((await admin.get(`admin/dlq/${action}`)).text).toContain(first.json.taskId);
     expect((await admin.post(`admin/dlq/${action}/${action}`, {})).status).toBe(200);
     receiver.behave = () => 200;
+    await server.advance(10_000);
     const received = await receiver.until((all) => all.at(-1)?.status === 200);
     expect(received.at(-1)?.body).toBe(first.body);
     await receiver.stop();
@@ -369,11 +370,8 @@ describe("callbacks", () => {
     const id = await strict.as("producer").add("call", { webhook: receiver.url });
     await strict.as("worker").take("call");
     await strict.as("worker").post(`tasks/${id}/result`, { status: "COMPLETED", result: {} });
-    let deliveries: { last_error?: string }[] = [];
-    while (!deliveries.some(({ last_error }) => last_error)) {
-      const { json } = await strict.rest.get("webhooks/callbacks/deliveries");
-      deliveries = json.deliveries ?? json;
-    }
+    await strict.idle();
+    const { deliveries } = (await strict.rest.get("webhooks/callbacks/deliveries")).json;
     expect(deliveries[0].last_error).toContain("--webhook-allow-private");
     expect(receiver.received).toEqual([]);
     await receiver.stop();

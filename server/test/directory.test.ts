@@ -1,11 +1,12 @@
 import { expect, it } from "vitest";
+import { seedOr } from "../../tools/scale.js";
 import { serve } from "./harness.js";
 import type { Answer } from "./rest.js";
 
 const password = "the password of an admin";
 
 it("what changes one by one is what a server reads at its start", async () => {
-  const seed = Number(process.env.CORVO_SEED ?? Date.now() % 1_000_000);
+  const seed = seedOr(1);
   let state = seed;
   const dice = (sides: number): number => {
     state = (state * 48_271 + 11) % 2_147_483_647;

@@ -1,19 +1,15 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
-import { type Access, methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
+import { CaptureProfileRequestSchema } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { accesses } from "./all-methods.js";
-import { callAny, type Target, type TransportName, targetOf, transports } from "./call-any.js";
+import { callAny, type Target, targetOf, walkedTransports } from "./call-any.js";
 import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 
 /** Names and IDs of `acme` in every string field of every method, whatever the field is for: callers of other namespaces neither see nor change what they name. */
 const password = "the password of the walk";
 const marker = "zz-secret";
-/**
- * With each transport, the caller of `beta` tries one of three names in a field, so that the transports together try
- * all. `npm run prove` tries all with each.
- */
-const namesTaken = process.env.CORVO_PROVE_SECONDS === undefined ? 1 : 3;
 let server: TestServer;
 let target: Target;
 const served = new Set<string>();
@@ -26,8 +22,8 @@ const post = async (path: string, body: unknown, key = keys.acme) =>
 const get = async (path: string, key = keys.acme) => (await server.rest.get(path, { "x-api-key": key })).json;
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
-  target = targetOf(server.url);
+  server = await serve({ "admin-password": password, "rate-limit-enabled": "false", "idle-fetch-sleep": "0s" });
+  target = targetOf(server);
   for (const { method } of (await get("auth/whoami", password)).capabilities) served.add(method);
   for (const [namespace, role] of Object.entries({ acme: "admin", beta: "admin", default: "operator" }))
     keys[namespace] = (await post("auth/keys", { name: namespace, role, namespace }, password)).api_key;
@@ -69,41 +65,34 @@ function usual(field: DescField): unknown {
   if (field.message !== undefined && ["chain", "agent", "usage"].includes(field.name)) return null;
   if (namesOf(field, restExtensions) === Names.queue) return "own";
   if (field.name === "cron") return "0 0 1 1 *";
+  // A profile of this length is rejected, so none is recorded.
+  if (field === CaptureProfileRequestSchema.field.seconds) return 61;
   if (field.name === "timeout" || field.name === "lease_duration") return 1;
   return ["name", "error", "worker_id"].includes(field.name) ? "own" : undefined;
 }
 
-function walked(transport: TransportName): Access[] {
-  const streams = transport === "connect" || transport === "grpc";
-  return accesses.filter(({ method }) => served.has(methodPath(method)) && (streams || method.methodKind === "unary"));
-}
-
-it.each([...transports.map((transport) => [transport, "beta"] as const), ["connect", "default"] as const])(
-  "over %s, for a caller of %s",
-  async (transport, namespace) => {
-    const before = await ofAcme();
-    const [done, active, waits] = jobs;
-    const [batch, ...others] = entities;
-    const secrets = [done, waits, ...others, marker];
-    const names = [active, batch, `acme::${marker}`];
-    for (const access of walked(transport)) {
-      // Only two transports have streams.
-      const taken = namespace === "beta" && access.method.methodKind === "unary" ? namesTaken : names.length;
-      for (const [i, field] of texts(access.method.input).entries()) {
-        const first = i + transports.indexOf(transport);
-        for (const name of names.filter((_, n) => (first + n) % names.length < taken)) {
-          const fill = (one: DescField): unknown => (one === field ? name : usual(one));
-          const outcome = await callAny(target, transport, access, keys[namespace], fill, 50);
-          // What callers themselves sent may come back to them, now and later.
-          // EnqueueWebhook reads `acme::x` in `tags` as the tag `acme` with the value `:x`.
-          const tag = `"acme":":${marker}"`;
-          const sent = [`acme::${marker}`, encodeURIComponent(`acme::${marker}`), tag, tag.replaceAll('"', '\\"')];
-          const said = sent.reduce((text, one) => text.replaceAll(one, ""), outcome?.said ?? "");
-          const told = secrets.filter((one) => said.includes(one));
-          expect([access.method.name, field.name, name, told]).toEqual([access.method.name, field.name, name, []]);
-        }
+it.each(["beta", "default"])("a caller of %s learns and changes nothing", async (namespace) => {
+  const before = await ofAcme();
+  const [done, active, waits] = jobs;
+  const [batch, ...others] = entities;
+  const secrets = [done, waits, ...others, marker];
+  const names = [active, batch, `acme::${marker}`];
+  let turn = 0;
+  for (const access of accesses.filter(({ method }) => served.has(methodPath(method)))) {
+    for (const field of texts(access.method.input)) {
+      const tries = names.flatMap((name) => walkedTransports(access, turn++).map((one) => [name, one] as const));
+      for (const [name, transport] of tries) {
+        const fill = (one: DescField): unknown => (one === field ? name : usual(one));
+        const outcome = await callAny(target, transport, access, keys[namespace], fill);
+        // What callers themselves sent may come back to them, now and later.
+        // EnqueueWebhook reads `acme::x` in `tags` as the tag `acme` with the value `:x`.
+        const tag = `"acme":":${marker}"`;
+        const sent = [`acme::${marker}`, encodeURIComponent(`acme::${marker}`), tag, tag.replaceAll('"', '\\"')];
+        const said = sent.reduce((text, one) => text.replaceAll(one, ""), outcome?.said ?? "");
+        const told = secrets.filter((one) => said.includes(one));
+        expect([access.method.name, field.name, name, told]).toEqual([access.method.name, field.name, name, []]);
       }
     }
-    expect(await ofAcme()).toEqual(before);
-  },
-);
+  }
+  expect(await ofAcme()).toEqual(before);
+});

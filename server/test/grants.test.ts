@@ -40,14 +40,14 @@ it("only an admin makes admins, whatever a custom role allows and whatever the t
   const setKey = accessOf(AuthService.method.setApiKey, restExtensions);
   const fill = (role: string) => (field: DescField) => ({ name: "n", role })[field.name];
   for (const transport of transports) {
-    const refused = await callAny(targetOf(server.url), transport, setKey, key, fill("admin"), 20_000);
+    const refused = await callAny(targetOf(server.url), transport, setKey, key, fill("admin"));
     expect([transport, refused?.code, refused?.said]).toEqual([
       transport,
       "permission_denied",
       expect.stringContaining("only an admin may grant the role"),
     ]);
     for (const role of ["all", "operator"])
-      expect((await callAny(targetOf(server.url), transport, setKey, key, fill(role), 20_000))?.code).toBe("ok");
+      expect((await callAny(targetOf(server.url), transport, setKey, key, fill(role)))?.code).toBe("ok");
   }
   expect(await refusal("settings/sso", { group_role_mappings: { everybody: "admin" } }, key)).toMatch(
     /^403 only an admin/,
@@ -73,8 +73,7 @@ it("only an admin saves, restores or profiles the whole server", async () => {
     expect([jobs.status, jobs.text.includes("of acme"), jobs.text.includes('"archive"')]).toEqual([200, false, false]);
     for (const method of [AdminService.method.backup, AdminService.method.restore, AdminService.method.captureProfile])
       expect(
-        (await callAny(targetOf(server.url), "grpc", accessOf(method, restExtensions), key, () => undefined, 20_000))
-          ?.code,
+        (await callAny(targetOf(server.url), "grpc", accessOf(method, restExtensions), key, () => undefined))?.code,
       ).toBe("permission_denied");
   }
   const { key } = await newKey({ role: "all" });

@@ -14,7 +14,7 @@ import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Clock, ManualClock, systemClock } from "@corvo/protocol";
 import type { Levels } from "@corvo/replica";
-import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
+import { type Log, type RunningServer, resolveServerOptions, type ServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { Rest } from "./rest.js";
 import { smallFiles } from "./small-files.js";
@@ -50,6 +50,10 @@ export interface ServeOptions {
   clock?: Clock;
   /** Makes the server act as a later version. */
   levels?: Levels;
+  /** The environment variables that the server sees in its settings. */
+  env?: Record<string, string>;
+  /** Changes options for which there is no flag. */
+  configure?: (options: ServerOptions) => ServerOptions;
 }
 
 /** A server that is started again on the same directory keeps its clock, so that its time does not go back. */
@@ -81,7 +85,7 @@ export function temporaryDirectory(): string {
 export async function serve(
   flags: Record<string, string> = {},
   dir = temporaryDirectory(),
-  { levels, clock = clockFor(dir) }: ServeOptions = {},
+  { levels, clock = clockFor(dir), env = {}, configure = (options) => options }: ServeOptions = {},
 ): Promise<TestServer> {
   const lines: string[] = [];
   const say =
@@ -102,7 +106,7 @@ export async function serve(
     ...(clock instanceof ManualClock && { "stream-max-fps": "0" }),
     ...flags,
   };
-  const options = { ...resolveServerOptions(given, {}), levels, clock };
+  const options = configure({ ...resolveServerOptions(given, env), levels, clock });
   let running: Promise<RunningServer> = startServer(options, log);
   let stopped: Promise<void> | undefined;
   // A shutdown gives open calls some time to finish, so a clock that stands still has to move while it lasts.

@@ -1,17 +1,14 @@
 import { expect, it } from "vitest";
-import { withVirtualClock } from "../src/index.js";
 import { AuthServer, admin, as, password } from "./auth-server.js";
-import { serveCodeq } from "./codeq-server.js";
+import { serve } from "./harness.js";
 
 const minuteMs = 60_000;
 
 it("a request ID gives the same key for an hour, and never again a revoked one", async () => {
-  const { rest } = await serveCodeq({}, { "admin-password": password }, undefined, withVirtualClock);
-  const advance = async (ms: number): Promise<number> =>
-    Date.parse((await rest.post("dev/clock", { duration_ms: ms, settle: false }, admin)).json.now);
+  const { rest, advance, clock } = await serve({ "admin-password": password });
   const create = async (): Promise<string> =>
     (await rest.post("auth/keys", { name: "ci", role: "worker", request_id: "fixed" }, admin)).json.api_key;
-  await advance(110 * minuteMs - ((await advance(1)) % (60 * minuteMs))); // ten minutes before a full hour
+  await advance(110 * minuteMs - (clock.nowMs() % (60 * minuteMs))); // ten minutes before a full hour
   const first = await create();
   await advance(55 * minuteMs);
   expect(await create()).toBe(first);

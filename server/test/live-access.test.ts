@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 
-const { call, newKey } = new AuthServer({ "webhook-allow-private": "true" });
+const auth = new AuthServer({ "webhook-allow-private": "true" });
+const { call, newKey } = auth;
 
 /** A spent budget, a dead job, a pending one, and a webhook that has given up. */
 async function makeTrouble(): Promise<void> {
@@ -16,9 +17,8 @@ async function makeTrouble(): Promise<void> {
   await post(`/ack/${await take()}`, { usage: { cost_usd: 5 } });
   await post("/enqueue", { queue: "mail" });
   await post("/budgets", { scope: "global", daily_usd: 1 });
-  await expect
-    .poll(async () => (await call("GET", "/webhooks", undefined, operator)).json, { timeout: 20_000 })
-    .toMatchObject([{ dead: 1 }]);
+  await auth.server.idle();
+  expect((await call("GET", "/webhooks", undefined, operator)).json).toMatchObject([{ dead: 1 }]);
 }
 
 async function overviewOf(key: string): Promise<[kinds: string[], pending: number, spentUsd: number]> {

@@ -1,5 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { Directory } from "../src/auth/key-directory.js";
 import { WatchedCalls } from "../src/auth/open-calls.js";
 import type { Identity } from "../src/auth/principal.js";
@@ -16,17 +17,14 @@ afterEach(() => vi.restoreAllMocks());
 
 const page = { "connect-protocol-version": "1" };
 
-describe.each(["1", "2"])("with %s shards", (shards) => {
+describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
   const auth = new AuthServer({ "raft-shards": shards });
   const { call, newKey } = auth;
   const queuesOf = (name: string): string[] => ["a", "b", "c", "d"].map((end) => `${name}.${end}`);
   const fetchFrom = (name: string, headers: Record<string, string>) =>
     call("POST", "/fetch", { queues: queuesOf(name), worker_id: "w", timeout: 60 }, headers);
   const enqueue = (name: string) => call("POST", "/enqueue", { queue: `${name}.a` }, admin);
-  const waiting = (count: number) =>
-    expect
-      .poll(async () => (await call("GET", "/metrics", undefined, admin)).json, { timeout: 20_000 })
-      .toContain(`\ncorvo_fetch_waiters ${count}\n`);
+  const waiting = (count: number) => auth.server.whenFetchesWait(count);
 
   async function signIn(key: string): Promise<Record<string, string>> {
     const { headers } = await call("POST", "/auth/session", { key }, page);

@@ -189,7 +189,7 @@ it("limits guesses of keys by deleting them, but not the deletion of one's own",
 });
 
 it("limits the guesses of an admin whose key expires, also of keys that it sees", async () => {
-  const expires_at = new Date(Date.now() + 3_600_000).toISOString();
+  const expires_at = new Date(auth.server.clock.nowMs() + 3_600_000).toISOString();
   const guesser = as(await newKey({ name: "guesser", role: "admin", namespace: "expiring", expires_at }));
   const key = await newKey({ name: "lasting", role: "admin", namespace: "expiring" });
   const guess = async () =>

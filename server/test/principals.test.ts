@@ -28,8 +28,8 @@ it("what a bulk operation does in the background is done for who asked", async (
   );
   const begun = await server.rest.post("jobs/bulk", { action: "cancel", job_ids: json.job_ids, async: true }, ada);
   const task = async () => (await server.rest.get(`bulk/${begun.json.bulk_operation_id}`, admin)).json;
-  await expect.poll(async () => (await task()).status, { timeout: 20_000 }).toBe("completed");
-  expect((await task()).principal).toBe("ada");
+  await server.idle();
+  expect(await task()).toMatchObject({ status: "completed", principal: "ada" });
   expect((await events("cancelled")).map(({ job_id, actor }) => [job_id, actor])).toEqual(
     json.job_ids.map((id: string) => [id, "ada"]),
   );
@@ -50,7 +50,7 @@ it("what the slots of a schedule add is added for who put it, whatever the reque
   const schedules = createClient(ScheduleService, transport);
   await schedules.putSchedule({ name: "each", cron: "@every 1s", job: { queue: "slots" }, principal: "mallory" });
   expect((await schedules.getSchedule({ name: "each" })).schedule?.principal).toBe("ada");
-  await expect.poll(async () => (await events("schedule_fired")).length, { timeout: 20_000 }).toBeGreaterThan(0);
+  await server.advance(1000);
   const [fired] = await events("schedule_fired");
   expect([fired.data?.schedule, fired.actor]).toEqual(["each", "ada"]);
   expect((await events("enqueued")).find(({ job_id }) => job_id === fired.job_id)?.actor).toBe("ada");

@@ -114,10 +114,10 @@ describe("a server without a credential", () => {
     const server = await serve();
     const target = targetOf(server.url);
     for (const transport of transports) {
-      const refused = await callAny(target, transport, enqueue, undefined, fill, 20_000, page);
+      const refused = await callAny(target, transport, enqueue, undefined, fill, undefined, page);
       expect([transport, refused?.code]).toEqual([transport, "permission_denied"]);
       expect(refused?.said).toContain("comes from a web page of https://evil.example. Create a key on that machine");
-      expect((await callAny(target, transport, enqueue, undefined, fill, 20_000))?.code).toBe("ok");
+      expect((await callAny(target, transport, enqueue, undefined, fill))?.code).toBe("ok");
     }
     for (const path of ["/healthz", "/livez", "/readyz", "/api/v1/info"])
       expect((await server.rest.get(path, { host: "evil.example", ...page })).status).toBe(200);

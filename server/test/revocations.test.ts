@@ -83,9 +83,6 @@ it("past the limit of guesses, a right text gets the same answer as a wrong one"
   const set = (key: string) =>
     call("POST", "/auth/keys", { name: "k", role: "guess", key, validate_only: true }, caller);
   const remove = (key_hash: string) => call("DELETE", "/auth/keys", { key_hash, validate_only: true }, caller);
-  // The limit does not refill.
-  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
-  onTestFinished(() => clock.mockRestore());
   for (let i = 0; i < guesses.burst; i++) await set("a-text-that-no-key-has");
   for (const text of [...right, "a-text-that-no-key-has", "b".repeat(64)])
     expect([text, (await set(text)).status, (await remove(text)).status]).toEqual([text, 429, 429]);

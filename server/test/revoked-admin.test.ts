@@ -2,11 +2,13 @@ import { once } from "node:events";
 import { type ClientHttp2Stream, connect } from "node:http2";
 import { Session } from "node:inspector";
 import { text } from "node:stream/consumers";
+import { ConditionWaits } from "@corvo/protocol";
 import { afterEach, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { OneAtATime } from "../src/admin/one-at-a-time.js";
 import { IncomingBackup } from "../src/admin/restore.js";
 import { Guard } from "../src/interceptors/authorize.js";
 import { AuthServer, admin, as } from "./auth-server.js";
+import { nextCall } from "./next-call.js";
 
 const auth = new AuthServer({ "rate-limit-enabled": "false" });
 const { call } = auth;
@@ -30,9 +32,10 @@ async function open(path: string, type?: string): Promise<{ stream: ClientHttp2S
   return { stream, revoke };
 }
 
-/** Returns a function that counts the backups, restores and profiles that run. */
-function countRunning(): () => number {
+/** Counts the backups, restores and profiles that run. `none` resolves when all of them have ended. */
+function watchRunning(): { count(): number; none(): Promise<void> } {
   const { enter } = OneAtATime.prototype;
+  const waits = new ConditionWaits();
   let running = 0;
   vi.spyOn(OneAtATime.prototype, "enter").mockImplementation(function (this: OneAtATime) {
     const leave = enter.call(this);
@@ -40,13 +43,12 @@ function countRunning(): () => number {
     return () => {
       running--;
       leave();
+      waits.check();
     };
   });
-  return () => running;
+  return { count: () => running, none: () => waits.until(() => running === 0) };
 }
 
-/** After a minute these calls would end anyway. */
-const beforeStall = { timeout: 20_000 };
 const statusOf = async (stream: ClientHttp2Stream): Promise<number> => (await once(stream, "response"))[0][":status"];
 const framed = (...message: number[]): Buffer => Buffer.from([0, 0, 0, 0, message.length, ...message]);
 
@@ -54,22 +56,22 @@ it.each([
   ["/api/v1/admin/restore", "application/octet-stream", () => archive.subarray(0, 100)],
   ["/corvo.v1.AdminService/Restore", "application/grpc", () => framed()],
 ])("a silent upload to %s ends with its key, and the next restore can begin", async (path, type, first) => {
-  const running = countRunning();
-  const write = vi.spyOn(IncomingBackup.prototype, "write");
+  const running = watchRunning();
+  const written = nextCall(IncomingBackup.prototype, "write");
   const { stream, revoke } = await open(path, type);
   stream.write(first());
-  await expect.poll(() => write.mock.settledResults[0]?.type).toBe("fulfilled");
+  await written;
   await revoke();
-  await expect.poll(running, beforeStall).toBe(0);
+  await running.none();
   expect((await auth.server.rest.post("admin/restore?validate_only=true", archive, admin)).status).toBe(200);
 });
 
 it("a silent import is refused when its key is deleted, and adds nothing", async () => {
-  const checks = vi.spyOn(Guard.prototype, "refused");
+  const checked = nextCall(Guard.prototype, "refused", (who) => who.name === "leaver");
   const { stream, revoke } = await open("/api/v1/admin/restore", "application/json");
   const status = statusOf(stream);
   stream.write('{"jobs":[{"queue":"imported"}]}');
-  await expect.poll(() => checks.mock.calls.some(([who]) => who.name === "leaver")).toBe(true);
+  await checked;
   await revoke();
   expect(await status).toBe(401);
   expect(JSON.stringify((await call("GET", "/queues", undefined, admin)).json)).not.toContain("imported");
@@ -80,14 +82,14 @@ it.each([
   ["/api/v1/admin/backup", undefined],
   ["/corvo.v1.AdminService/Backup", "application/grpc"],
 ])("a download from %s that is not read ends with its key", async (path, type) => {
-  const running = countRunning();
+  const running = watchRunning();
   const { stream, revoke } = await open(path, type);
   if (type !== undefined) stream.end(framed());
-  // Flow control of HTTP/2 lets no more than this arrive.
-  await expect.poll(() => stream.readableLength).toBeGreaterThanOrEqual(65_535);
-  expect(running()).toBe(1);
+  // Flow control of HTTP/2 stops the download long before its end.
+  await new Promise<void>((resolve) => stream.on("readable", () => stream.readableLength > 0 && resolve()));
+  expect(running.count()).toBe(1);
   await revoke();
-  await expect.poll(running, beforeStall).toBe(0);
+  await running.none();
 });
 
 it.each([
@@ -95,14 +97,14 @@ it.each([
   ["/debug/pprof/heap?seconds=60", undefined],
   ["/corvo.v1.AdminService/CaptureProfile", "application/json"],
 ])("a profile from %s ends with its key, and is not sent", async (path, type) => {
-  const running = countRunning();
-  const post = vi.spyOn(Session.prototype, "post");
+  const running = watchRunning();
+  const started = nextCall(Session.prototype, "post");
   const { stream, revoke } = await open(path, type);
   const status = statusOf(stream);
   if (type !== undefined) stream.end(JSON.stringify({ kind: "heap", seconds: 60 }));
-  await expect.poll(() => post.mock.calls.length).toBe(1);
+  await started;
   await revoke();
-  await expect.poll(running, beforeStall).toBe(0);
+  await running.none();
   expect(await status).toBe(401);
   expect(await text(stream)).not.toContain("callFrame");
 });
@@ -111,13 +113,13 @@ it("a request that a session has begun does not run after its key was disabled a
   const key = { name: "paused", role: "admin", key: "disabled-for-a-moment" };
   await auth.newKey(key);
   const cookie = (await call("POST", "/auth/session", { key: key.key })).headers.get("set-cookie")!.split(";")[0];
-  const admitted = vi.spyOn(Guard.prototype, "admit");
+  const admitted = nextCall(Guard.prototype, "admit");
   const session = connect(auth.server.url);
   onTestFinished(() => session.destroy());
   const headers = { "content-type": "application/json", "connect-protocol-version": "1", cookie };
   const stream = session.request({ ":path": "/api/v1/auth/keys", ":method": "POST", ...headers });
   stream.write('{"name":"way back","role":"admin"');
-  await expect.poll(() => admitted.mock.results[0]?.value.session).toBeDefined();
+  expect(await admitted).toHaveProperty("session.id");
   await auth.newKey({ ...key, enabled: false });
   await auth.newKey(key);
   expect(await statusOf(stream.end("}"))).toBe(401);

@@ -110,7 +110,7 @@ describe("a token of the provider", () => {
   });
 
   it("is refused when it is expired or for another audience, with the reason", async () => {
-    const past = Math.floor(Date.now() / 1000) - 120;
+    const past = Math.floor(server.clock.nowMs() / 1000) - 120;
     const refusal = async (token: string): Promise<string> => {
       const { status, json } = await get("queues", bearer(token));
       return `${status} ${json.code} ${json.error}`;
@@ -140,7 +140,8 @@ describe("a token of the provider", () => {
     const unknown = await next.rest.get("queues", token);
     expect([unknown.status, unknown.json.code]).toEqual([503, "UNAVAILABLE"]);
     await provider.resume();
-    await expect.poll(async () => (await next.rest.get("queues", token)).status, { timeout: 30_000 }).toBe(200);
+    await next.advance(1000); // The keys are not read again sooner.
+    expect((await next.rest.get("queues", token)).status).toBe(200);
     expect((await next.rest.get("queues", bearer(old))).status).toBe(401);
     await next.stop();
   });

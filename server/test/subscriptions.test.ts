@@ -6,7 +6,6 @@ import { Receiver } from "./receiver.js";
 type Headers = Record<string, string>;
 const admin = { "x-api-key": "the password of an admin" };
 const url = "http://127.0.0.1:9/";
-const patience = { timeout: 20_000 };
 let server: CodeqServer;
 
 beforeAll(async () => {
@@ -125,11 +124,12 @@ test("a subscription goes on with the key that has renewed it", async () => {
   expect((await renew(old, id)).status).toBe(403);
   expect(await listed(next)).toMatchObject([{ created_by: { name: "old" }, renewed_by: { name: "next" } }]);
   await server.rest.post("enqueue", { queue: "second" }, next);
-  await expect.poll(() => receiver.received.map(({ json }) => json.queue), patience).toEqual(["first", "second"]);
+  await server.advance(1000);
+  expect((await receiver.until((all) => all.length > 1)).map(({ json }) => json.queue)).toEqual(["first", "second"]);
 });
 
 test("a subscription ends with its credential, but always gets the default time", async () => {
-  const inSeconds = (seconds: number): number => (Math.floor(Date.now() / 1000) + seconds) * 1000;
+  const inSeconds = (seconds: number): number => (Math.floor(server.clock.nowMs() / 1000) + seconds) * 1000;
   const endWith = async (expiresMs: number): Promise<number[]> => {
     const key = await newKey("brief", "worker", "brief", { expires_at: new Date(expiresMs).toISOString() });
     const made = (await create(key, { ttl_seconds: 86_400 })).json;

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 
-const { call, newKey } = new AuthServer({ "raft-shards": "4", "webhook-allow-private": "true" });
+const { call, newKey } = new AuthServer({ "raft-shards": scaled("1", "4"), "webhook-allow-private": "true" });
 
 it("events without a queue are not shown to another namespace", async () => {
   const acme = as(await newKey({ name: "acme", role: "operator", namespace: "acme" }));

@@ -70,10 +70,8 @@ it("webhooks of four namespaces that hang do not stop those of others", async ()
 
 /** All deliveries have finished. */
 async function delivered(): Promise<void> {
-  for (let i = 0; (await list("root")).some((hook) => hook.pending > 0); i++) {
-    if (i > 2000) throw new Error(`never: ${JSON.stringify(await list("root"))}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  await server.idle();
+  expect((await list("root")).filter((hook) => hook.pending > 0)).toEqual([]);
 }
 
 const told = (name: string): string[] =>

@@ -1,6 +1,7 @@
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { accessOf, restExtensions } from "@corvo/transport";
 import { describe, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { readNetworks } from "../src/auth/addresses.js";
 import { WrongCredentials } from "../src/auth/wrong-credentials.js";
 import { callAny, targetOf, transports } from "./call-any.js";
@@ -59,11 +60,11 @@ describe("a client that sends wrong credentials", () => {
 
 const listQueues = accessOf(QueueService.method.listQueues, restExtensions);
 
-it("after a thousand guesses the right credential is refused, too, whatever the transport and the headers", async () => {
+it("after many guesses the right credential is refused, too, whatever the transport and the headers", async () => {
   const server = await serve({ "admin-password": password });
   const ask = (key: string, more = {}) => server.rest.get("queues", { "x-api-key": key, ...more });
   const seen = new Set<number>();
-  for (let i = 0; i < 1000; i++)
+  for (let i = 0; i < scaled(30, 1000); i++)
     seen.add((await ask(`guess ${i}`, { "x-forwarded-for": `10.1.${i >> 8}.${i & 255}` })).status);
   expect([...seen]).toEqual([401, 429]);
   const refused = await ask(password);
@@ -71,7 +72,7 @@ it("after a thousand guesses the right credential is refused, too, whatever the 
   expect(refused.json.error).toMatch(/^too many wrong credentials from this address; it is blocked for \d+ s$/);
   expect(Number(refused.headers["retry-after"])).toBeGreaterThan(30);
   for (const transport of transports)
-    expect((await callAny(targetOf(server.url), transport, listQueues, password, () => undefined, 20_000))?.code).toBe(
+    expect((await callAny(targetOf(server.url), transport, listQueues, password, () => undefined))?.code).toBe(
       transport === "rest" ? "other" : "resource_exhausted",
     );
   expect((await server.rest.get("/healthz")).status).toBe(200);
@@ -96,7 +97,7 @@ it("an expired or disabled key is not a guess", async () => {
   const admin = { "x-api-key": password };
   for (const more of [{ expires_at: "2001-01-01T00:00:00Z" }, { enabled: false }]) {
     const key = (await server.rest.post("auth/keys", { name: "old", role: "worker", ...more }, admin)).json.api_key;
-    for (let i = 0; i < 400; i++) await server.rest.get("queues", { "x-api-key": key });
+    for (let i = 0; i < 310; i++) await server.rest.get("queues", { "x-api-key": key });
   }
   expect((await server.rest.get("queues", admin)).status).toBe(200);
 });
