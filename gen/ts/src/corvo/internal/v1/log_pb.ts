@@ -91,9 +91,8 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
   /**
    * Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
    * has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
-   * 32 = the response of a fetch leaves out what a job has in common with the one before it; 64 = the
-   * server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job holds
-   * the unique key of its job, in another shard.
+   * 64 = the server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job
+   * holds the unique key of its job, in another shard.
    *
    * @generated from field: uint32 flags = 2;
    */
