@@ -9,8 +9,9 @@ import { WatchedCalls } from "../src/auth/open-calls.js";
 import { Identity, Principal } from "../src/auth/principal.js";
 import type { EngineAccess } from "../src/shards/interfaces.js";
 import { AuthServer, admin, as } from "./auth-server.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer({ "rate-limit-enabled": "false" });
+const auth = new AuthServer({ ...withoutSearch, "rate-limit-enabled": "false" });
 const { call, newKey } = auth;
 afterEach(() => vi.restoreAllMocks());
 

@@ -15,6 +15,7 @@ import {
 } from "./call-any.js";
 import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 /**
  * Calls every method with every role, from its own namespace and from others. The methods come from the protos, so new
@@ -230,7 +231,7 @@ describe("things of another namespace", () => {
 });
 
 it("an open server takes no first key that would leave nobody who may make another, whatever the transport", async () => {
-  const open = await serve();
+  const open = await serve(withoutSearch);
   const target = targetOf(open.url);
   const setKey = accesses.find(({ method }) => method.name === "SetApiKey")!;
   const key = (transport: TransportName, fields: Record<string, unknown>): Promise<Outcome | undefined> =>

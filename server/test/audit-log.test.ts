@@ -3,8 +3,9 @@ import { connect } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { AuthServer, admin, as, password } from "./auth-server.js";
 import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer();
+const auth = new AuthServer(withoutSearch);
 const { call, newKey } = auth;
 
 it("the server's log has attempts on other namespaces and attempts to get rights", async () => {
@@ -126,7 +127,7 @@ describe("the audit log", () => {
   });
 
   it("leaves backups, exports and restores to the server's log, with their caller", async () => {
-    const server = await serve({ "admin-password": password });
+    const server = await serve({ ...withoutSearch, "admin-password": password });
     onTestFinished(() => server.stop());
     const saver = as(await newKey({ name: "saver", role: "admin" }, server.url));
     const backup = await fetch(`${server.url}/api/v1/admin/backup?format=archive`, { headers: saver });

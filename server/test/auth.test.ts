@@ -4,8 +4,9 @@ import { Code } from "@connectrpc/connect";
 import { describe, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer();
+const auth = new AuthServer(withoutSearch);
 const { call, newKey } = auth;
 
 describe("credentials", () => {
@@ -95,7 +96,7 @@ describe("credentials", () => {
 
 describe("an open server", () => {
   it("says so, closes with the first key and stays closed, also when it starts again", async () => {
-    const open = await serve();
+    const open = await serve(withoutSearch);
     expect(open.lines.some((line) => line.includes("only programs on this machine have access"))).toBe(true);
     expect((await call("GET", "/auth/status", undefined, {}, open.url)).json).toEqual({
       admin_password_set: false,
@@ -142,10 +143,10 @@ describe("an open server", () => {
     for (const headers of [{}, as(key)])
       expect((await call("GET", "/queues", undefined, headers, open.url)).status).toBe(401);
     await open.stop();
-    const again = await serve({}, open.dir);
+    const again = await serve(withoutSearch, open.dir);
     expect((await call("GET", "/queues", undefined, {}, again.url)).status).toBe(401);
     await again.stop();
-    const withPassword = await serve({ "admin-password": "way in" }, open.dir);
+    const withPassword = await serve({ ...withoutSearch, "admin-password": "way in" }, open.dir);
     expect((await call("GET", "/queues", undefined, as("way in"), withPassword.url)).status).toBe(200);
   });
 });

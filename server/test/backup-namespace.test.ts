@@ -3,8 +3,9 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { beforeAll, expect, it } from "vitest";
 import { AuthServer, admin } from "./auth-server.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer();
+const auth = new AuthServer(withoutSearch);
 const { call } = auth;
 const within = (namespace: string): Record<string, string> => ({ ...admin, "X-Corvo-Namespace": namespace });
 

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
+import { withoutSearch } from "./small-files.js";
 
 /** Budgets of one namespace, read by itself and by others. */
 const root = { "x-api-key": "root" };
@@ -8,7 +9,7 @@ const keys: Record<string, Record<string, string>> = { root };
 let server: TestServer;
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": "root", "webhook-allow-private": "true" });
+  server = await serve({ ...withoutSearch, "admin-password": "root", "webhook-allow-private": "true" });
   for (const [name, more] of Object.entries({
     acme: { namespace: "acme" },
     umbrella: { namespace: "umbrella" },

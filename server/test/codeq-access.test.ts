@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { type CodeqClient, type CodeqServer, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
+import { type CodeqClient, type CodeqServer, serveCodeq, staticToken, testTokens, withSearch } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
 let server: CodeqServer;
@@ -8,7 +8,7 @@ let worker: CodeqClient;
 let admin: CodeqClient;
 
 beforeAll(async () => {
-  server = await serveCodeq();
+  server = await serveCodeq(testTokens, withSearch);
   [producer, worker, admin] = [server.as("producer"), server.as("worker"), server.as("admin")];
 });
 

@@ -3,7 +3,7 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { putStringOrBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type CodeqClient, type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { type CodeqClient, type CodeqServer, serveCodeq, withSearch } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
 /** codeQ's API keeps data in tags and checkpoints, where callers of Corvo's API can write anything. */
@@ -11,7 +11,7 @@ import { Receiver } from "./receiver.js";
 let server: CodeqServer;
 let worker: CodeqClient;
 beforeAll(async () => {
-  server = await serveCodeq();
+  server = await serveCodeq(undefined, withSearch);
   worker = server.as("worker");
 });
 

@@ -18,7 +18,7 @@ import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Guard } from "../src/interceptors/authorize.js";
 import { accesses } from "./all-methods.js";
 import { cleanUps } from "./clean-up.js";
-import { type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { type CodeqServer, serveCodeq, withSearch } from "./codeq-server.js";
 import { nextCall } from "./next-call.js";
 
 /** A credential of Corvo is held to the same rules in codeQ's API as in Corvo's own. */
@@ -26,7 +26,7 @@ import { nextCall } from "./next-call.js";
 const admin = { "x-api-key": "the password of an admin" };
 let server: CodeqServer;
 beforeAll(async () => {
-  server = await serveCodeq({}, { "admin-password": admin["x-api-key"] });
+  server = await serveCodeq({}, { ...withSearch, "admin-password": admin["x-api-key"] });
 });
 
 const { method: task } = TaskService;

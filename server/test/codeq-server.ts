@@ -2,6 +2,7 @@ import { ArtifactSpace } from "../src/codeq/artifact-space.js";
 import type { ServerOptions } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer, Rest } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
 
 const scopes = ["claim", "heartbeat", "abandon", "nack", "result", "subscribe"].map((name) => `codeq:${name}`);
 
@@ -80,14 +81,17 @@ export interface CodeqServer extends TestServer {
   streamPorts: number[];
 }
 
-/** Starts a server with codeQ's settings, given as environment variables. */
+/** The flags for a server that lists dead letters or cleans up, which needs the search index. */
+export const withSearch = { "read-view": "true" };
+
+/** Starts a server with codeQ's settings, given as environment variables. It has no search index unless `flags` ask for one. */
 export async function serveCodeq(
   env: Record<string, string> = testTokens,
   flags: Record<string, string> = {},
   dir?: string,
   configure?: (options: ServerOptions) => ServerOptions,
 ): Promise<CodeqServer> {
-  const server = await serve({ "webhook-allow-private": "true", ...flags }, dir, { env, configure });
+  const server = await serve({ "webhook-allow-private": "true", ...withoutSearch, ...flags }, dir, { env, configure });
   const streamPorts = server.lines.flatMap((line) => /codeQ's streams.* port=(\d+)/.exec(line)?.[1] ?? []).map(Number);
   return { ...server, streamPorts, as: (token) => new CodeqClient(server.rest, token) };
 }

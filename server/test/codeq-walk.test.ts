@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { workerScopes } from "../src/codeq/caller.js";
 import { jobIdOf } from "../src/codeq/ids.js";
 import { issuer } from "./codeq-issuer.js";
-import { type CodeqServer, serveCodeq, staticToken } from "./codeq-server.js";
+import { type CodeqServer, serveCodeq, staticToken, withSearch } from "./codeq-server.js";
 import { transportTo } from "./codeq-stream.js";
 import { type Answer, idempotencyKey, type Step, steps, type Target, topic, workerName } from "./codeq-walk-steps.js";
 
@@ -19,7 +19,7 @@ type Tokens = Record<"producer" | "worker", string>;
 /** The tokens are in the order of `tenants`. */
 type Setup = [CodeqServer, Tokens[]];
 
-const serve = (env: Record<string, string>) => serveCodeq(env, { "admin-password": admin["x-api-key"] });
+const serve = (env: Record<string, string>) => serveCodeq(env, { ...withSearch, "admin-password": admin["x-api-key"] });
 const claimsOf = (tenant: string) => ({ role: "ADMIN", ...(tenant !== "default" && { tid: tenant }) });
 const tokensBy = (make: (who: keyof Tokens, tenant: string) => Promise<string>): Promise<Tokens[]> =>
   Promise.all(

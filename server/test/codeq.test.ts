@@ -1,7 +1,7 @@
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
 import { jobIdOf } from "../src/codeq/ids.js";
-import { type CodeqClient, type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
+import { type CodeqClient, type CodeqServer, serveCodeq, testTokens, withSearch } from "./codeq-server.js";
 import { serve, temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
 
@@ -11,7 +11,7 @@ let worker: CodeqClient;
 let admin: CodeqClient;
 
 beforeAll(async () => {
-  server = await serveCodeq({ ...testTokens, LOCAL_ARTIFACTS_DIR: temporaryDirectory() });
+  server = await serveCodeq({ ...testTokens, LOCAL_ARTIFACTS_DIR: temporaryDirectory() }, withSearch);
   [producer, worker, admin] = [server.as("producer"), server.as("worker"), server.as("admin")];
 });
 

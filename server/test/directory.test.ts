@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { seedOr } from "../../tools/scale.js";
 import { serve } from "./harness.js";
 import type { Answer } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
 
 const password = "the password of an admin";
 
@@ -12,7 +13,7 @@ it("what changes one by one is what a server reads at its start", async () => {
     state = (state * 48_271 + 11) % 2_147_483_647;
     return state % sides;
   };
-  const first = await serve({ "admin-password": password });
+  const first = await serve({ ...withoutSearch, "admin-password": password });
   const post = (path: string, body: object): Promise<Answer> => first.rest.post(path, body, { "x-api-key": password });
   const remove = (path: string, body?: object): Promise<Answer> =>
     first.rest.call("DELETE", path, body, { "x-api-key": password });
@@ -56,13 +57,13 @@ it("what changes one by one is what a server reads at its start", async () => {
     Promise.all(keys.map(async (key) => (await server.rest.get("auth/whoami", { "x-api-key": key })).json));
   const before = await seen(first);
   await first.stop();
-  const again = await serve({ "admin-password": password }, first.dir);
+  const again = await serve({ ...withoutSearch, "admin-password": password }, first.dir);
   expect([`CORVO_SEED=${seed}`, await seen(again)]).toEqual([`CORVO_SEED=${seed}`, before]);
   expect(new Set(before.map((one) => JSON.stringify(one))).size).toBeGreaterThan(1);
 });
 
 it("a tenant cannot take all keys that there are", async () => {
-  const server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
+  const server = await serve({ ...withoutSearch, "admin-password": password, "rate-limit-enabled": "false" });
   const add = (key: string, body = {}): Promise<Answer> =>
     server.rest.post("auth/keys", { name: "n", ...body }, { "x-api-key": key });
   const acme: string = (await add(password, { role: "admin", namespace: "acme" })).json.api_key;

@@ -8,6 +8,7 @@ import { beforeEach, expect, it } from "vitest";
 import { callAny, targetOf, transports } from "./call-any.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
 
 const password = "the password of an admin";
 let server: TestServer;
@@ -30,7 +31,7 @@ async function refusal(path: string, body: unknown, maker: string, more = {}): P
 }
 
 beforeEach(async () => {
-  server = await serve({ "admin-password": password });
+  server = await serve({ ...withoutSearch, "admin-password": password });
   await newRole("all", "*");
   await newRole("keys", "auth*");
 });
@@ -261,7 +262,7 @@ it("a change does not move the key of a tenant unasked", async () => {
 });
 
 it("a server that stays open says so when it gets an identity provider", async () => {
-  const open = await serve();
+  const open = await serve(withoutSearch);
   await open.rest.post("settings/sso", {
     provider: "oidc",
     oidc_issuer_url: "https://id.example",

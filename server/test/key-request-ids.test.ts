@@ -1,11 +1,12 @@
 import { expect, it } from "vitest";
 import { AuthServer, admin, as, password } from "./auth-server.js";
 import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const minuteMs = 60_000;
 
 it("a request ID gives the same key for an hour, and never again a revoked one", async () => {
-  const { rest, advance, clock } = await serve({ "admin-password": password });
+  const { rest, advance, clock } = await serve({ ...withoutSearch, "admin-password": password });
   const create = async (): Promise<string> =>
     (await rest.post("auth/keys", { name: "ci", role: "worker", request_id: "fixed" }, admin)).json.api_key;
   await advance(110 * minuteMs - (clock.nowMs() % (60 * minuteMs))); // ten minutes before a full hour
@@ -19,7 +20,7 @@ it("a request ID gives the same key for an hour, and never again a revoked one",
   expect([await statusOf(await create()), await statusOf(first)]).toEqual([200, 401]);
 });
 
-const auth = new AuthServer();
+const auth = new AuthServer(withoutSearch);
 
 it("a request ID does not bring a revoked key back from another namespace, and is not in backups", async () => {
   const request = { name: "ci", namespace: "acme", request_id: "an-id-that-gives-a-key" };

@@ -7,6 +7,7 @@ import type { Identity } from "../src/auth/principal.js";
 import { Guard } from "../src/interceptors/authorize.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { clients } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 // Without the check of all calls, which ends them within a second.
 beforeEach(() => {
@@ -18,7 +19,7 @@ afterEach(() => vi.restoreAllMocks());
 const page = { "connect-protocol-version": "1" };
 
 describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
-  const auth = new AuthServer({ "raft-shards": shards });
+  const auth = new AuthServer({ ...withoutSearch, "raft-shards": shards });
   const { call, newKey } = auth;
   const queuesOf = (name: string): string[] => ["a", "b", "c", "d"].map((end) => `${name}.${end}`);
   const fetchFrom = (name: string, headers: Record<string, string>) =>

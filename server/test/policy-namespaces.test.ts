@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 /** Approval policies and usage of one namespace, read by itself and by others. */
 const root = { "x-api-key": "root" };
@@ -8,7 +9,7 @@ const policies: Record<string, string> = {};
 let server: TestServer;
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": "root" });
+  server = await serve({ ...withoutSearch, "admin-password": "root" });
   for (const [name, more] of Object.entries({
     acme: { namespace: "acme" },
     umbrella: { namespace: "umbrella" },

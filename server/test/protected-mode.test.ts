@@ -8,6 +8,7 @@ import { readNetworks } from "../src/auth/addresses.js";
 import { ProtectedMode } from "../src/auth/protected-mode.js";
 import { callAny, targetOf, transports } from "./call-any.js";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const enqueue = accessOf(WorkerService.method.enqueue, restExtensions);
 const fill = (field: DescField): unknown =>
@@ -111,7 +112,7 @@ const page = { origin: "https://evil.example" };
 
 describe("a server without a credential", () => {
   it("tells pages of other origins what to do, over every protocol, and probes are served", async () => {
-    const server = await serve();
+    const server = await serve(withoutSearch);
     const target = targetOf(server.url);
     for (const transport of transports) {
       const refused = await callAny(target, transport, enqueue, undefined, fill, undefined, page);
@@ -150,7 +151,7 @@ describe("a server without a credential", () => {
   });
 
   it("sees the host of HTTP/2", async () => {
-    const server = await serve();
+    const server = await serve(withoutSearch);
     const session = connect(server.url);
     const status = (authority: string): Promise<unknown> =>
       new Promise((resolve, reject) => {
@@ -168,19 +169,20 @@ describe("a server without a credential", () => {
   it.skipIf(outside === undefined)("serves no other address, unless it is told to", async () => {
     const from = async (server: TestServer): Promise<number> =>
       (await fetch(`http://${outside}:${server.port}/api/v1/queues`)).status;
-    const server = await serve({ bind: ":0" });
+    const server = await serve({ ...withoutSearch, bind: ":0" });
     expect([await from(server), (await server.rest.get("queues")).status]).toEqual([403, 200]);
-    const open = await serve({ bind: ":0", "insecure-open": "true" });
+    const open = await serve({ ...withoutSearch, bind: ":0", "insecure-open": "true" });
     expect(await from(open)).toBe(200);
     expect(open.lines.some((line) => line.includes("THE SERVER IS OPEN"))).toBe(true);
     expect((await open.rest.post("enqueue", { queue: "q" }, { host: "evil.example", ...page })).status).toBe(201);
-    const closed = await serve({ bind: ":0", "admin-password": "a long password" });
+    const closed = await serve({ ...withoutSearch, bind: ":0", "admin-password": "a long password" });
     expect(await from(closed)).toBe(401);
   });
 });
 
 it("pages may read responses only when --cors-origins names their origin", async () => {
   const server = await serve({
+    ...withoutSearch,
     "cors-origins": "https://app.example, https://b.example:8443",
     "admin-password": "a long password",
   });

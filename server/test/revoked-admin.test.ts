@@ -9,8 +9,9 @@ import { IncomingBackup } from "../src/admin/restore.js";
 import { Guard } from "../src/interceptors/authorize.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { nextCall } from "./next-call.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer({ "rate-limit-enabled": "false" });
+const auth = new AuthServer({ ...withoutSearch, "rate-limit-enabled": "false" });
 const { call } = auth;
 let archive: Buffer;
 beforeAll(async () => {

@@ -4,8 +4,9 @@ import type { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb
 import { describe, expect, it } from "vitest";
 import { AuthServer, admin, as, password } from "./auth-server.js";
 import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
-const auth = new AuthServer();
+const auth = new AuthServer(withoutSearch);
 const { call, newKey } = auth;
 
 describe("roles", () => {
@@ -122,13 +123,13 @@ describe("roles", () => {
 
 describe("queue scopes", () => {
   it("with any characters are kept, also over a restart", async () => {
-    const one = await serve({ "admin-password": password });
+    const one = await serve({ ...withoutSearch, "admin-password": password });
     const scopes = ["email-*", "[a-", "a+b", "(", "\\\\", "*?*", "{1}", "a/b", "ä*", "$^|.", "--", "[", "*\u2028*"];
     const keys = new Map<string, string>();
     for (const scope of scopes)
       keys.set(scope, await newKey({ name: scope, role: "worker", queue_scope: scope }, one.url));
     await one.stop();
-    const again = await serve({ "admin-password": password }, one.dir);
+    const again = await serve({ ...withoutSearch, "admin-password": password }, one.dir);
     for (const [scope, key] of keys) {
       const status = async (queue: string): Promise<number> =>
         (await call("POST", "/enqueue", { queue }, as(key), again.url)).status;

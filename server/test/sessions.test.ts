@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { restoreDirectory } from "../src/index.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 /** What a browser sends with each call of a page. */
 const own = { "connect-protocol-version": "1", "content-type": "application/json" };
@@ -11,7 +12,7 @@ let dir: string;
 let server: TestServer;
 beforeAll(async () => {
   dir = temporaryDirectory();
-  server = await serve({ "admin-password": "secret" }, dir);
+  server = await serve({ ...withoutSearch, "admin-password": "secret" }, dir);
 });
 
 const call = (method: string, body: object, headers: Record<string, string> = {}): Promise<Response> =>
@@ -111,6 +112,7 @@ describe("a session", () => {
 
   it("begins only as often as its key may write", async () => {
     const slow = await serve({
+      ...withoutSearch,
       "admin-password": "secret",
       "rate-limit-write-rps": "1",
       "rate-limit-write-burst": "1",
@@ -179,7 +181,7 @@ describe("a session", () => {
       (await server.rest.post("auth/keys", { name: "ci", request_id: "deploy-1" }, admin)).json.api_key;
     const ofOriginal = await derived();
     expect(await derived()).toBe(ofOriginal);
-    server = await serve({ "admin-password": "secret" }, copy);
+    server = await serve({ ...withoutSearch, "admin-password": "secret" }, copy);
     expect(await derived()).not.toBe(ofOriginal);
     const ofCopy = await signIn(key);
     expect(await whoIs(ofCopy)).toBe("saved");
@@ -192,7 +194,7 @@ describe("a session", () => {
     const [old, fresh] = ["a", "b"].map((digit) => digit.repeat(64));
     const startWith = async (keys: string): Promise<void> => {
       await server.stop();
-      server = await serve({ "admin-password": "secret", "cluster-key": keys }, dir);
+      server = await serve({ ...withoutSearch, "admin-password": "secret", "cluster-key": keys }, dir);
     };
     const ofFile = await signIn("secret");
     await startWith(`${fresh},${old}`);
@@ -213,10 +215,10 @@ describe("a session", () => {
   it("survives a restart, but not another password", async () => {
     const { cookie } = await signIn("secret");
     await server.stop();
-    server = await serve({ "admin-password": "secret" }, dir);
+    server = await serve({ ...withoutSearch, "admin-password": "secret" }, dir);
     expect(await whoIs({ cookie })).toBe("admin");
     await server.stop();
-    server = await serve({ "admin-password": "another" }, dir);
+    server = await serve({ ...withoutSearch, "admin-password": "another" }, dir);
     expect(await whoIs({ cookie })).toContain("session is over");
   });
 });

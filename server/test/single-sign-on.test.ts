@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { readGroupRoles } from "../src/auth/sso/settings.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { IdentityProvider } from "./identity-provider.js";
+import { withoutSearch } from "./small-files.js";
 
 /** What a browser sends with each call of a page. */
 const own = { "connect-protocol-version": "1", "content-type": "application/json" };
@@ -19,6 +20,7 @@ beforeAll(async () => {
   provider.accounts.set("ada", { email: "ada@example.com", email_verified: true, groups: ["ops"] });
   provider.accounts.set("eve", { preferred_username: "eve", groups: ["acme", "umbrella"] });
   flags = {
+    ...withoutSearch,
     "admin-password": admin["x-api-key"],
     "oidc-issuer-url": provider.issuer,
     "oidc-client-id": "corvo",
@@ -348,7 +350,7 @@ it("headers of a SAML proxy count only from trusted proxies, and not for pages o
   expect(await whoIs(headers)).toMatchObject({ principal: "bob", role: "operator", namespace: "acme" });
   expect((await whoIs({ ...headers, "x-corvo-saml-namespace": "" })).error).toContain("not a valid namespace");
   expect((await whoIs({ ...headers, origin: "https://evil.example" })).error).toBe("missing API key");
-  const others = await serve({ "saml-header-auth": "true", "trusted-proxies": "10.0.0.0/8" });
+  const others = await serve({ ...withoutSearch, "saml-header-auth": "true", "trusted-proxies": "10.0.0.0/8" });
   expect((await others.rest.get("auth/whoami", headers)).json.error).toBe("missing API key");
   await others.stop();
 });

@@ -7,12 +7,13 @@ import { openLimits } from "../src/open-limits.js";
 import type { ServerOptions } from "../src/startup/options.js";
 import { reportedWorkersMax, WorkerRegistry } from "../src/workers/worker-registry.js";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const root = { "x-api-key": "the password of these tests" };
 let server: TestServer;
 let session: ClientHttp2Session;
 beforeAll(async () => {
-  server = await serve({ "admin-password": root["x-api-key"], "stream-max-open": "3" });
+  server = await serve({ ...withoutSearch, "admin-password": root["x-api-key"], "stream-max-open": "3" });
   session = connect(server.url);
 });
 afterAll(async () => {

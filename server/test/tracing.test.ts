@@ -11,12 +11,13 @@ import {
 import { afterEach, expect, it, vi } from "vitest";
 import { resolveServerOptions } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736";
 const given = `00-${trace}-00f067aa0ba902b7-01`;
 
 it("the trace context of whoever adds a job is handed to whoever gets it", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const { rest, rpc } = server;
   await rest.post("enqueue", { queue: "a" }, { traceparent: given });
   expect((await rest.take("a")).traceparent).toBe(given);
@@ -73,7 +74,11 @@ async function traced(flags: Record<string, string> = {}) {
     });
   });
   await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
-  const server = await serve({ ...flags, "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}` });
+  const server = await serve({
+    ...withoutSearch,
+    ...flags,
+    "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}`,
+  });
   const end = async (): Promise<{ text: string; spans: Collected[] }> => {
     await server.stop();
     collector.close();
@@ -196,7 +201,7 @@ it("a collector that refuses spans is reported, without its password", async () 
   });
   await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
   const { port } = collector.address() as AddressInfo;
-  const server = await serve({ "otel-endpoint": `http://corvo:hunter2@127.0.0.1:${port}` });
+  const server = await serve({ ...withoutSearch, "otel-endpoint": `http://corvo:hunter2@127.0.0.1:${port}` });
   await server.rest.post("enqueue", { queue: "a" });
   await server.stop();
   collector.close();
@@ -233,7 +238,10 @@ it("a collector that never responds delays the shutdown by two seconds at most",
   vi.stubEnv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");
   const collector = createServer().listen(0, "127.0.0.1");
   await once(collector, "listening");
-  const server = await serve({ "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}` });
+  const server = await serve({
+    ...withoutSearch,
+    "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}`,
+  });
   await server.rest.add("a");
   const stopped = server.stop();
   const [request, response] = await once(collector, "request");

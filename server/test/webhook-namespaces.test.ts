@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
+import { withoutSearch } from "./small-files.js";
 
 /** What a webhook of one namespace receives, and who can read it. */
-const flags = { "admin-password": "root", "webhook-allow-private": "true" };
+const flags = { ...withoutSearch, "admin-password": "root", "webhook-allow-private": "true" };
 const root = { "x-api-key": "root" };
 let server: TestServer;
 const keys: Record<string, Record<string, string>> = { root };

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
+import { withoutSearch } from "./small-files.js";
 
-const { call, newKey } = new AuthServer();
+const { call, newKey } = new AuthServer(withoutSearch);
 
 describe.each(["default", "acme"])("in %s", (namespace) => {
   const operator = { ...admin, "X-Corvo-Namespace": namespace };

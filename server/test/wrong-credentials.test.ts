@@ -6,6 +6,7 @@ import { readNetworks } from "../src/auth/addresses.js";
 import { WrongCredentials } from "../src/auth/wrong-credentials.js";
 import { callAny, targetOf, transports } from "./call-any.js";
 import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const password = "the password of an admin";
 const minute = 60_000;
@@ -61,7 +62,7 @@ describe("a client that sends wrong credentials", () => {
 const listQueues = accessOf(QueueService.method.listQueues, restExtensions);
 
 it("after many guesses the right credential is refused, too, whatever the transport and the headers", async () => {
-  const server = await serve({ "admin-password": password });
+  const server = await serve({ ...withoutSearch, "admin-password": password });
   const ask = (key: string, more = {}) => server.rest.get("queues", { "x-api-key": key, ...more });
   const seen = new Set<number>();
   for (let i = 0; i < scaled(30, 1000); i++)
@@ -80,7 +81,7 @@ it("after many guesses the right credential is refused, too, whatever the transp
 });
 
 it("behind a trusted proxy the client is blocked and not the proxy", async () => {
-  const server = await serve({ "admin-password": password, "trusted-proxies": "127.0.0.1" });
+  const server = await serve({ ...withoutSearch, "admin-password": password, "trusted-proxies": "127.0.0.1" });
   const status = async (key: string, client: string) =>
     (await server.rest.get("queues", { "x-api-key": key, "x-forwarded-for": client })).status;
   for (let i = 0; i < 21; i++) await status(`guess ${i}`, "10.0.0.1");
@@ -93,7 +94,7 @@ it("behind a trusted proxy the client is blocked and not the proxy", async () =>
 });
 
 it("an expired or disabled key is not a guess", async () => {
-  const server = await serve({ "admin-password": password });
+  const server = await serve({ ...withoutSearch, "admin-password": password });
   const admin = { "x-api-key": password };
   for (const more of [{ expires_at: "2001-01-01T00:00:00Z" }, { enabled: false }]) {
     const key = (await server.rest.post("auth/keys", { name: "old", role: "worker", ...more }, admin)).json.api_key;
