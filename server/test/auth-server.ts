@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
+import { scaled } from "../../tools/scale.js";
+import { keyLimits } from "../src/services/api-keys.js";
 import { serve, type TestServer } from "./harness.js";
 
 export interface Answer {
@@ -12,6 +14,16 @@ export const password = "open sesame";
 /** Credentials of the server's administrator. */
 export const admin = { "X-API-Key": password };
 export const as = (key: string): Record<string, string> => ({ "X-API-Key": key });
+
+/** Lowers the number of keys that a tenant may have for the current test, except in a proof, and returns it. */
+export function lowerKeyLimit(): number {
+  const real = keyLimits.ofOthers;
+  onTestFinished(() => {
+    keyLimits.ofOthers = real;
+  });
+  keyLimits.ofOthers = scaled(20, real);
+  return keyLimits.ofOthers;
+}
 
 /** A server with authentication for one test file, and REST calls with any headers. */
 export class AuthServer {

@@ -6,6 +6,7 @@ import {
   createGrpcWebTransport,
   Http2SessionManager,
 } from "@connectrpc/connect-node";
+import { LiveService } from "@corvo/gen/corvo/v1/live_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Access, restBindings, restExtensions } from "@corvo/transport";
 import { scaled } from "../../tools/scale.js";
@@ -68,9 +69,6 @@ const codeOfStatus: Record<number, string> = { 401: "unauthenticated", 403: "per
 /** How long a stream that never ends stays open, if the target has no server that could say when it waits. */
 export const lettingInMs = 400;
 
-/** These streams stay open until their caller leaves. */
-const endless = ["corvo.v1.WorkerService.Subscribe", "corvo.v1.LiveService.Watch"];
-
 /**
  * Calls a method, and returns undefined if the transport cannot carry it. A call that is still open after `patienceMs`
  * is aborted and counts as accepted.
@@ -92,6 +90,7 @@ export async function callAny(
   const mayWaitForJobs = server !== undefined && /^(Fetch|FetchBatch|StreamLifecycle)$/.test(method.name);
   if (mayWaitForJobs) void server.whenFetchesWait().then(() => abort.abort());
   let said = "";
+  let leaving: Promise<void> | undefined;
   try {
     if (transport === "rest") return await overRest(target.rest, method, headers, message, abort.signal);
     const to = target.rpc.get(transport)!;
@@ -102,9 +101,12 @@ export async function callAny(
     const input = (async function* () {
       yield message as never;
     })();
-    const answer = await to.stream(method as never, abort.signal, undefined, headers, input);
-    if (server !== undefined && endless.includes(`${method.parent.typeName}.${method.name}`))
-      void whenAllIsSent(server, to).then(() => abort.abort());
+    const opened = to.stream(method as never, abort.signal, undefined, headers, input);
+    // These two streams never end. Watch always sends a first state, but Subscribe may send nothing, not even headers.
+    const leave = (): Promise<void> => whenAllIsSent(server!, to).finally(() => abort.abort());
+    if (server !== undefined && method === WorkerService.method.subscribe) leaving = leave();
+    const answer = await opened;
+    if (server !== undefined && method === LiveService.method.watch) leaving = leave();
     for await (const one of answer.message) said += JSON.stringify(toJson(method.output, one as never));
     return { code: "ok", said };
   } catch (thrown) {
@@ -115,14 +117,17 @@ export async function callAny(
     return { code, said: said + error.rawMessage };
   } finally {
     clearTimeout(timer);
+    await leaving;
     if (mayWaitForJobs) await server.whenFetchesWait(0);
   }
 }
 
 /** Resolves when the server has sent all that it has for an open stream, and a later response has followed it. */
 async function whenAllIsSent(server: TestServer, connection: Transport): Promise<void> {
+  const roundTrip = () => connection.unary(WorkerService.method.getServerInfo, undefined, undefined, undefined, {});
+  await roundTrip();
   await server.idle();
-  await connection.unary(WorkerService.method.getServerInfo, undefined, undefined, undefined, {});
+  await roundTrip();
 }
 
 /** Undefined: the method has no route. */

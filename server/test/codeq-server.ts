@@ -1,5 +1,4 @@
 import { ArtifactSpace } from "../src/codeq/artifact-space.js";
-import type { ServerOptions } from "../src/index.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer, Rest } from "./rest.js";
 import { withoutSearch } from "./small-files.js";
@@ -89,9 +88,8 @@ export async function serveCodeq(
   env: Record<string, string> = testTokens,
   flags: Record<string, string> = {},
   dir?: string,
-  configure?: (options: ServerOptions) => ServerOptions,
 ): Promise<CodeqServer> {
-  const server = await serve({ "webhook-allow-private": "true", ...withoutSearch, ...flags }, dir, { env, configure });
+  const server = await serve({ "webhook-allow-private": "true", ...withoutSearch, ...flags }, dir, { env });
   const streamPorts = server.lines.flatMap((line) => /codeQ's streams.* port=(\d+)/.exec(line)?.[1] ?? []).map(Number);
   return { ...server, streamPorts, as: (token) => new CodeqClient(server.rest, token) };
 }

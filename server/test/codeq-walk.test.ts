@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { workerScopes } from "../src/codeq/caller.js";
 import { jobIdOf } from "../src/codeq/ids.js";
 import { issuer } from "./codeq-issuer.js";
@@ -111,10 +112,11 @@ class Tenant {
 }
 
 describe.each([
-  ["static tokens", withStaticTokens],
-  ["JWTs", withJwts],
-  ["keys of Corvo", withKeys],
-])("with %s", (_, setUp) => {
+  ["static tokens", withStaticTokens, ["default"]],
+  ["JWTs", withJwts, ["acme"]],
+  ["keys of Corvo", withKeys, tenants],
+])("with %s", (_, setUp, usual) => {
+  const callers = scaled(usual, tenants);
   let server: CodeqServer;
   let transport: ReturnType<typeof transportTo>;
   let both: Tenant[];
@@ -141,7 +143,7 @@ describe.each([
   }
   const isAccepted = (answers: Answer[]): boolean => answers.some(({ ok }) => ok);
 
-  test.each(tenants)("%s reads and changes nothing of another tenant", async (name) => {
+  test.each(callers)("%s reads and changes nothing of another tenant", async (name) => {
     const [own, other] = name === both[0].name ? both : [both[1], both[0]];
     await Promise.all([own.clear(), other.clear()]);
     await own.producer.call("DELETE", `admin/topics/${topic}?deletionPolicy=Delete`);
@@ -162,7 +164,7 @@ describe.each([
     expect(await other.data(ids)).toEqual(before);
   });
 
-  test.each(tenants)(
+  test.each(scaled(callers.slice(-1), callers))(
     "the same requests are accepted for the own data of %s, but not with a wrong token",
     async (name) => {
       const own = both[tenants.indexOf(name)];

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { seedOr } from "../../tools/scale.js";
+import { lowerKeyLimit } from "./auth-server.js";
 import { serve } from "./harness.js";
 import type { Answer } from "./rest.js";
 import { withoutSearch } from "./small-files.js";
@@ -63,15 +64,16 @@ it("what changes one by one is what a server reads at its start", async () => {
 });
 
 it("a tenant cannot take all keys that there are", async () => {
+  const limit = lowerKeyLimit();
   const server = await serve({ ...withoutSearch, "admin-password": password, "rate-limit-enabled": "false" });
   const add = (key: string, body = {}): Promise<Answer> =>
     server.rest.post("auth/keys", { name: "n", ...body }, { "x-api-key": key });
   const acme: string = (await add(password, { role: "admin", namespace: "acme" })).json.api_key;
-  const all = await Promise.all(Array.from({ length: 999 }, () => add(acme)));
+  const all = await Promise.all(Array.from({ length: limit - 1 }, () => add(acme)));
   expect(new Set(all.map(({ status }) => status))).toEqual(new Set([200]));
   const refused = await add(acme);
-  expect(refused.json.error).toBe("the namespace acme already has 1000 keys (max 1000); revoke some first");
+  expect(refused.json.error).toBe(`the namespace acme already has ${limit} keys (max ${limit}); revoke some first`);
   expect((await add(acme, { key: acme, role: "admin" })).status).toBe(200); // a change adds none
   expect((await add(password)).status).toBe(200);
-  expect((await server.rest.get("auth/keys", { "x-api-key": acme })).json).toHaveLength(1000);
+  expect((await server.rest.get("auth/keys", { "x-api-key": acme })).json).toHaveLength(limit);
 });

@@ -2,6 +2,7 @@ import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf
 import { CaptureProfileRequestSchema } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { accesses } from "./all-methods.js";
 import { callAny, type Target, targetOf, walkedTransports } from "./call-any.js";
 import { steady } from "./everything.js";
@@ -76,7 +77,9 @@ it.each(["beta", "default"])("a caller of %s learns and changes nothing", async 
   const [done, active, waits] = jobs;
   const [batch, ...others] = entities;
   const secrets = [done, waits, ...others, marker];
-  const names = [active, batch, `acme::${marker}`];
+  // Only a caller of default can write full names. The access walk already tries IDs for it.
+  const ids = namespace === "default" ? scaled([], [active, batch]) : [active, batch];
+  const names = [...ids, `acme::${marker}`];
   let turn = 0;
   for (const access of accesses.filter(({ method }) => served.has(methodPath(method)))) {
     for (const field of texts(access.method.input)) {

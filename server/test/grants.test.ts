@@ -5,6 +5,7 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { accessOf, restExtensions } from "@corvo/transport";
 import { beforeEach, expect, it } from "vitest";
+import { lowerKeyLimit } from "./auth-server.js";
 import { callAny, targetOf, transports } from "./call-any.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Answer } from "./rest.js";
@@ -219,11 +220,12 @@ it("a key of one's own has at least 16 characters", async () => {
 });
 
 it("requests at the same time do not pass the limit of the keys of a namespace", async () => {
+  const limit = lowerKeyLimit();
   const { key } = await newKey({ role: "admin", namespace: "many" });
   const auth = createClient(AuthService, createGrpcTransport({ baseUrl: server.url }));
   const create = () => auth.setApiKey({ name: "n" }, { headers: { "x-api-key": key } });
-  const made = await Promise.allSettled(Array.from({ length: 1100 }, create));
-  expect(made.filter(({ status }) => status === "fulfilled")).toHaveLength(999);
+  const made = await Promise.allSettled(Array.from({ length: limit + 30 }, create));
+  expect(made.filter(({ status }) => status === "fulfilled")).toHaveLength(limit - 1);
 });
 
 const revoke = (hash: string, key = password): Promise<Answer> =>

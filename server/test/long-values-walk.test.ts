@@ -1,6 +1,7 @@
 import { create, type DescField, type DescMessage, type DescMethod, ScalarType, toBinary } from "@bufbuild/protobuf";
-import { methodPath } from "@corvo/transport";
+import { methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, it } from "vitest";
+import { scaled } from "../../tools/scale.js";
 import { accesses } from "./all-methods.js";
 import { AdminRest } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
@@ -172,8 +173,9 @@ it.each(methods)("%s keeps no long value", async (name, method) => {
   const found: string[] = [];
   let init = await request();
   for (const path of textsOf(method.input)) {
-    // The second form is only needed if the first one is refused.
-    for (const colons of ["", "::"]) {
+    // The second form looks like a name with a namespace. It is only needed if the first one is rejected.
+    const mayBeName = path.length === 1 || namesOf(path.at(-1)!, restExtensions) === Names.queue;
+    for (const colons of scaled(mayBeName, true) ? ["", "::"] : [""]) {
       const mark = `mark-${serial++}-`;
       const { status } = await call(method, withText(init, path, filler + colons + mark));
       expect(status).not.toBe(500);

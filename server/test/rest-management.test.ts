@@ -1,6 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { withVirtualClock } from "../src/index.js";
-import { serveCodeq } from "./codeq-server.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -364,7 +363,7 @@ describe("expiry", () => {
   });
 
   it("a running job does not expire", async () => {
-    const { rest } = await serveCodeq({}, {}, undefined, withVirtualClock);
+    const { rest } = await serve({}, undefined, { configure: withVirtualClock });
     const id = await rest.add("running", { expire_after: "1s" });
     const waiting = await rest.add("waiting", { expire_after: "1s" });
     const { fence } = await rest.take("running", 60);

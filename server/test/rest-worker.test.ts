@@ -1,6 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import { withVirtualClock } from "../src/index.js";
-import { serveCodeq } from "./codeq-server.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -205,7 +204,7 @@ describe("POST /fail/{job_id}", () => {
   });
 
   it("retries until the attempts are used up, then the job is dead with every error kept", async () => {
-    const { rest } = await serveCodeq({}, {}, undefined, withVirtualClock);
+    const { rest } = await serve({}, undefined, { configure: withVirtualClock });
     const advance = (ms: number) => rest.post("dev/clock", { duration_ms: ms, settle: false });
     const id = await rest.add("x1", { max_retries: 2, retry_backoff: "fixed", retry_base_delay: "150ms" });
     await rest.take("x1");

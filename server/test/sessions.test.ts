@@ -97,6 +97,7 @@ describe("a session", () => {
     }
     for (const cookie of [oldest.cookie, ...ended])
       expect(await whoIs({ cookie })).toBe("the session is over; sign in again");
+    await server.advance(1); // So many sign-outs end all sessions of the key up to this millisecond.
     expect([await whoIs(other), await whoIs(await signIn(key))]).toEqual(["admin", "restless"]);
   });
 

@@ -136,6 +136,7 @@ describe("a token of the provider", () => {
     expect(await whoIs(bearer(await provider.token("ada", { groups: [] })))).toMatchObject({ role: "readonly" });
     await provider.resume();
     await provider.rotateKeys();
+    await server.advance(1000); // It may now read the keys again.
     const next = await serve(flags); // has read no keys yet
     await provider.stop();
     const token = bearer(await provider.token("ada", { groups: ["ops"] }));
@@ -163,6 +164,7 @@ describe("the dashboard", () => {
       .filter((one) => !one.endsWith("="))
       .join("; ");
   const begin = async (): Promise<{ url: string; cookie: string }> => {
+    await server.advance(1); // A change of the settings ends all sessions up to its own millisecond.
     const response = await call("BeginProviderSignIn", { pageUrl: `${server.url}/ui/` });
     const { providerUrl: url } = (await response.json()) as { providerUrl: string };
     return { url, cookie: cookieIn(response) };

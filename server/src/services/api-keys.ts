@@ -137,9 +137,11 @@ async function keysOf({ guard }: Group, call: Call, read: LongRead): Promise<Key
   return shown.reverse();
 }
 
-/** Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. */
+/** The most keys that a namespace may have, so that one tenant cannot use up the limit of the server. */
+export const keyLimits = { ofDefault: 10_000, ofOthers: 1000 };
+
 function checkRoom({ directory }: Guard, namespace: string): void {
-  const most = namespace === defaultNamespace ? 10_000 : 1000;
+  const most = namespace === defaultNamespace ? keyLimits.ofDefault : keyLimits.ofOthers;
   if (directory.countKeys(namespace) < most) return;
   throw refused(
     "QUOTA_EXCEEDED",

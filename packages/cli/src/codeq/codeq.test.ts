@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { cleanUps } from "../../../../server/test/clean-up.js";
-import { type CodeqServer, serveCodeq } from "../../../../server/test/codeq-server.js";
+import { type CodeqServer, serveCodeq, withSearch } from "../../../../server/test/codeq-server.js";
 import { runCli } from "../testing/run-cli.js";
 import { runCodeq } from "./program.js";
 
@@ -14,7 +14,7 @@ beforeAll(async () => {
   const folder = mkdtempSync(join(tmpdir(), "corvo-codeq-cli-"));
   cleanUps.push(() => rmSync(folder, { recursive: true }));
   const tokens = { PRODUCER_AUTH_PROVIDER: "static", PRODUCER_AUTH_CONFIG: '"producer-token"' };
-  server = await serveCodeq({ ...tokens, ALLOW_PRODUCER_AS_WORKER: "true", ENV: "dev" });
+  server = await serveCodeq({ ...tokens, ALLOW_PRODUCER_AS_WORKER: "true", ENV: "dev" }, withSearch);
   env = { CODEQ_BASE_URL: server.url, CODEQ_CONFIG_DIR: folder };
 });
 
