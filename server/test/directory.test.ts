@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { seedOr } from "../../tools/scale.js";
+import { scaled, seedOr } from "../../tools/scale.js";
 import { lowerKeyLimit } from "./auth-server.js";
 import { serve } from "./harness.js";
 import type { Answer } from "./rest.js";
@@ -53,7 +53,7 @@ it("what changes one by one is what a server reads at its start", async () => {
     }
   };
   // Concurrent calls, whose commands share log entries.
-  for (let i = 0; i < 100; i++) await Promise.all(Array.from({ length: 1 + dice(6) }, change));
+  for (let i = 0; i < scaled(40, 100); i++) await Promise.all(Array.from({ length: 1 + dice(6) }, change));
   const seen = (server: typeof first): Promise<unknown[]> =>
     Promise.all(keys.map(async (key) => (await server.rest.get("auth/whoami", { "x-api-key": key })).json));
   const before = await seen(first);

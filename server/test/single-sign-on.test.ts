@@ -164,7 +164,7 @@ describe("the dashboard", () => {
       .filter((one) => !one.endsWith("="))
       .join("; ");
   const begin = async (): Promise<{ url: string; cookie: string }> => {
-    await server.advance(1); // A change of the settings ends all sessions up to its own millisecond.
+    await server.advance(1); // Sessions and changes of the settings are ordered by their times.
     const response = await call("BeginProviderSignIn", { pageUrl: `${server.url}/ui/` });
     const { providerUrl: url } = (await response.json()) as { providerUrl: string };
     return { url, cookie: cookieIn(response) };
@@ -223,6 +223,7 @@ describe("the dashboard", () => {
     const { url, cookie } = await begin();
     const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "ada"), cookie)) };
     for (const others of [{ ...flags, "oidc-group-roles": "ops=readonly" }, flags]) {
+      await server.advance(1);
       await server.stop();
       server = await serve(others, dir);
       expect((await whoIs(session)).error).toBe("the session is over; sign in again");
@@ -236,6 +237,7 @@ describe("the dashboard", () => {
     await server.stop();
     server = await serve(flags, dir);
     expect(await whoIs(session)).toMatchObject({ principal: "eve" });
+    await server.advance(1);
     const stored = { group_role_mappings: { acme: "readonly@acme" } };
     expect((await server.rest.post("settings/sso", stored, admin)).status).toBe(200);
     expect((await whoIs(session)).error).toBe("the session is over; sign in again");

@@ -285,6 +285,8 @@ it("each job of a frame has a span for its enqueue, its fetch and its ack, in th
   ];
   const added = await stream.say({ enqueues });
   expect(added.enqueueOutcomes).toEqual([1, 1, 4]);
+  // After an invalid item, the next frame is delayed by 5 ms.
+  void server.clock.whenTimerIsSet(5).then(() => server.clock.advance(5));
   const { jobs } = await stream.say({ queues: ["a"], workerId: "w", fetchCount: 5, waitMs: 10_000 });
   const [first, second] = jobs.map((job) => job.traceparent);
   expect(first).toMatch(new RegExp(`^00-${trace}-[0-9a-f]{16}-01$`));

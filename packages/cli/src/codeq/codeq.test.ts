@@ -56,9 +56,9 @@ test("a worker that is stopped gives up its waiting claims", async () => {
   await codeq("task create --event idle --delay-seconds 600");
   const stop = new AbortController();
   const worker = codeq("worker start --events idle --concurrency 2 --wait-seconds 30", stop);
-  await expect.poll(server.waitingClaims).toBe(2);
+  await server.whenFetchesWait(2);
   stop.abort();
-  await expect.poll(server.waitingClaims).toBe(0);
+  await server.whenFetchesWait(0);
   expect(await worker).toEqual({ code: 0, said: "" });
 });
 
