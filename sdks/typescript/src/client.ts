@@ -173,7 +173,7 @@ export class CorvoClient extends JobCalls {
     let lastEventId = filter.after ?? 0n;
     const { signal } = filter;
     for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
-      // The stream's own: the end of a loop is reported only here.
+      // The stream ends when the caller's signal fires or the client is closed.
       const stream = new AbortController();
       const end = (): void => stream.abort();
       signal?.addEventListener("abort", end);
@@ -199,7 +199,6 @@ export class CorvoClient extends JobCalls {
       } finally {
         signal?.removeEventListener("abort", end);
         this.life.signal.removeEventListener("abort", end);
-        end();
       }
       await pause(jitteredMs(failures++, this.backoff), signal, this.life.signal);
     }

@@ -6,8 +6,7 @@ import { create, type DescMessage, type DescMethodUnary, fromBinary, toBinary } 
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { errorFromJsonBytes, trailerDemux, validateResponse } from "@connectrpc/connect/protocol-connect";
 import type { Http2SessionManager } from "@connectrpc/connect-node";
-import { type EnqueueBatchRequest, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { decodeAdded, encodeBatch } from "./job-encoding.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { messageBytesMax } from "./message-size.js";
 import { Turns } from "./turns.js";
 
@@ -77,9 +76,7 @@ function namesJobs(method: DescMethodUnary, { validateOnly, jobs }: Record<strin
 function encode(method: DescMethodUnary, input: Record<string, unknown>): Uint8Array {
   let bytes: Uint8Array;
   try {
-    const message = create(method.input, input);
-    const isBatch = method === WorkerService.method.enqueueBatch;
-    bytes = isBatch ? encodeBatch(message as EnqueueBatchRequest) : toBinary(method.input, message);
+    bytes = toBinary(method.input, create(method.input, input));
   } catch (cause) {
     throw new ConnectError(`serialize binary: ${(cause as Error).message}`, Code.Internal);
   }
@@ -90,8 +87,7 @@ function encode(method: DescMethodUnary, input: Record<string, unknown>): Uint8A
 
 function decode<O extends DescMessage>(method: DescMethodUnary<DescMessage, O>, body: Buffer) {
   try {
-    const added = (method as DescMethodUnary) === WorkerService.method.enqueueBatch ? decodeAdded(body) : undefined;
-    return added ? create(method.output, added as never) : fromBinary(method.output, body);
+    return fromBinary(method.output, body);
   } catch (cause) {
     throw new ConnectError(`parse binary: ${(cause as Error).message}`, Code.Internal);
   }

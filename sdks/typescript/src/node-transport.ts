@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { Interceptor } from "@connectrpc/connect";
+import type { Interceptor, Transport } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { messageBytesMax } from "./message-size.js";
-import { noStaleReads, type OpenTransport, openServers } from "./sessions.js";
+import { noStaleReads, openServers } from "./sessions.js";
 import { baseUrlOf, type Credentials, identify } from "./transport-options.js";
 
 /** All in PEM. */
@@ -20,6 +20,11 @@ export interface TlsOptions {
 export interface Connecting extends Credentials {
   readonly urls: readonly string[];
   readonly tls: TlsOptions;
+}
+
+export interface OpenTransport {
+  transport: Transport;
+  close: () => void;
 }
 
 const withNoStaleReads: Interceptor = (next) => (request) => {

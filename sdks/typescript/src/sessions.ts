@@ -1,18 +1,13 @@
-import type { ClientHttp2Stream, Http2Session } from "node:http2";
+import type { ClientHttp2Stream } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { Http2SessionManager } from "@connectrpc/connect-node";
 import { directCalls } from "./direct-call.js";
-import type { Connecting, TlsOptions } from "./node-transport.js";
+import type { Connecting, OpenTransport, TlsOptions } from "./node-transport.js";
 import { Servers } from "./servers.js";
 import { Identity } from "./transport-options.js";
 
 /** A node without a leader must not answer from its old state. With this header it refuses, and the call goes to the next server. */
 export const noStaleReads = "x-corvo-no-stale-reads";
-
-export interface OpenTransport {
-  transport: Transport;
-  close: () => void;
-}
 
 /**
  * One HTTP/2 connection to each server that is used, opened by its first call, reopened when it breaks. `impatient`: see `Servers`. `complete`
@@ -51,49 +46,6 @@ const connectMs = 5_000;
  */
 const maxSessionMemory = 2 ** 32 - 1;
 
-/** The private state of connect-node's manager while it has a connection. */
-interface Ready {
-  t: "ready";
-  conn: Http2Session;
-  isShuttingDown(): boolean;
-  requiresVerify(): boolean;
-  verify(): Promise<boolean>;
-}
-
-/**
- * Before a call on a connection that was silent, connect-node sends a PING. If the connection ends meanwhile, it waits for ever with all later
- * calls, or connects twice and leaves an error unhandled. So the PING is sent here first, and connect-node finds a live or a closed connection.
- */
-function pingBeforeCalls(sessions: Http2SessionManager): void {
-  const manager = sessions as unknown as { s: Ready | { t: "other" }; gotoReady(): Promise<unknown> };
-  const gotoReady = manager.gotoReady.bind(manager);
-  const pings = new WeakMap<Ready, Promise<unknown>>();
-  manager.gotoReady = async () => {
-    const { s } = manager;
-    if (s.t === "ready" && !s.isShuttingDown() && !s.conn.closed && !s.conn.destroyed && s.requiresVerify()) {
-      if (!pings.has(s))
-        pings.set(
-          s,
-          ping(s).finally(() => pings.delete(s)),
-        );
-      await pings.get(s);
-    }
-    return gotoReady();
-  };
-}
-
-/** Resolves when the answer has come or the connection has ended. */
-function ping(ready: Ready): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      ready.conn.off("close", done);
-      resolve();
-    };
-    ready.conn.on("close", done);
-    void ready.verify().then(done);
-  });
-}
-
 /**
  * Node ends a response like a complete one when its stream is reset with NO_ERROR, and any beginning of a message may be a valid message. The
  * difference: END_STREAM arrives while the stream is still open.
@@ -122,6 +74,8 @@ function isRefused(thrown: unknown): boolean {
 /** The connection to one server. */
 class Sessions extends Http2SessionManager {
   private readonly newestSocket: { end?: AbortController };
+  /** Resolves when the call that sent a PING has a connection again, or has failed. */
+  private pendingPing: Promise<void> | undefined;
 
   constructor(
     private readonly url: string,
@@ -141,7 +95,6 @@ class Sessions extends Http2SessionManager {
     // A silent peer is found out after 15 s, well within the shortest default lease.
     super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, options);
     this.newestSocket = newestSocket;
-    pingBeforeCalls(this);
   }
 
   override abort(reason?: Error): void {
@@ -151,6 +104,9 @@ class Sessions extends Http2SessionManager {
   }
 
   override async request(...call: Parameters<Http2SessionManager["request"]>): Promise<ClientHttp2Stream> {
+    // Before a call on a connection that was silent, connect-node sends a PING. If a GOAWAY and a second call arrive
+    // before its response, connect-node connects twice, and the second call never ends. So that call waits here.
+    while (this.pendingPing !== undefined) await this.pendingPing;
     const timer = setTimeout(() => {
       if (this.state() !== "connecting") return;
       const error = new ConnectError(`connect ETIMEDOUT ${this.url}`, Code.Unavailable);
@@ -158,7 +114,14 @@ class Sessions extends Http2SessionManager {
       this.abort(error);
     }, connectMs);
     try {
-      const stream = await super.request(...call);
+      const opening = super.request(...call);
+      if (this.state() === "verifying") {
+        const done = (): void => {
+          this.pendingPing = undefined;
+        };
+        this.pendingPing = opening.then(done, done);
+      }
+      const stream = await opening;
       // The response of a stream has a last message, which connect-node misses by itself.
       if (call[2]["content-type"] === "application/proto") failWhenCut(stream);
       return stream;

@@ -7,7 +7,7 @@ test.each(["constructor", "toString"])("%s is the name of a tag like any other, 
   expect(() => whereFilter(`queue:mail ${name}:a`, 0)).toThrow(`"${name}" is not known`);
 });
 
-test("the tag __proto__ is refused: a message would lose that condition", () => {
+test("the tag __proto__ is rejected, as the server rejects it", () => {
   expect(() => whereFilter("state:dead tag.__proto__:a", 0)).toThrow("tag.__proto__ cannot be a condition");
 });
 

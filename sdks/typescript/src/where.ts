@@ -83,7 +83,7 @@ function addTerm(
     needSign(term, ":");
     const tags = (filter.tags ?? {}) as Record<string, string>;
     const key = name.slice("tag.".length);
-    // protobuf-es drops this key, and the filter would match more than intended.
+    // The server rejects this key, because older versions of protobuf-es drop it, which would widen the filter.
     if (key === "__proto__") throw new WhereError(`${name} cannot be a condition`);
     if (Object.hasOwn(tags, key)) throw new WhereError(`two conditions for ${name}`);
     filter.tags = { ...tags, [key]: value };
