@@ -64,7 +64,10 @@ async function sdk(copy, stage) {
     copy(`sdks/typescript/examples/${name}.ts`, `examples/${name}.ts`);
   copy("gen/ts/dist", "node_modules/@corvo/gen/dist");
   copy("gen/ts/package.json", "node_modules/@corvo/gen/package.json");
-  return readJson("sdks/typescript/package.json");
+  // The bundles contain connect-node. As a dependency, it would make npm warn or fail on Node 20, where it works.
+  const manifest = readJson("sdks/typescript/package.json");
+  delete manifest.dependencies["@connectrpc/connect-node"];
+  return manifest;
 }
 
 /** It uses the SDK of the program, and the server in `@corvo/cli`. */
@@ -75,7 +78,7 @@ async function testing(copy, stage) {
   writeFileSync(file, readFileSync(file, "utf8").replace('"@corvo/server"', '"@corvo/cli/server/dist/server.mjs"'));
   const manifest = readJson("packages/testing/package.json");
   const peerDependencies = { "@corvo/cli": manifest.version, "@corvo/sdk": manifest.version };
-  return { ...manifest, dependencies: {}, peerDependencies };
+  return { ...manifest, engines: { node: ">=24" }, dependencies: {}, peerDependencies };
 }
 
 async function cli(copy, stage) {

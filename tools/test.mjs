@@ -1,6 +1,7 @@
 // npm test: everything that CI runs. It builds, lints, checks the generated code, and runs every kind of test once.
 import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
 import { prepare as preparePython } from "../sdks/python/environment.mjs";
+import { prepareNode20 } from "../sdks/typescript/node20.mjs";
 import { findBrowser } from "./browser.mjs";
 import { ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
@@ -29,6 +30,7 @@ main(
     // These come before the tests, because two test files must not install or build the same thing at once.
     await step("find or install Chromium", findBrowser);
     await step("install the packages of the Python SDK", preparePython);
+    await step("install Node 20 for the tests of the TypeScript SDK", prepareNode20);
     await step("build the driver of the Go SDK", prepareGoDriver);
     await step("run the tests", () => run("vitest", ["run", ...process.argv.slice(2)]));
   },

@@ -1,6 +1,9 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { systemClock } from "@corvo/protocol";
 import { defineJob, Worker } from "@corvo/sdk";
 import { afterEach, expect, test, vi } from "vitest";
+import { prepareNode20 } from "../../../sdks/typescript/node20.mjs";
 import { startServer } from "./server.js";
 
 const mail = defineJob<{ to: string }, string>("mail", { backoff: "fixed", backoffBaseMs: 5000 });
@@ -71,4 +74,10 @@ test("a worker that does not finish is named, and its lease ends only when told 
   expect((await client.job(id)).state).toBe("active");
   await server.advance(1, { settle: false });
   expect(await client.job(id)).toMatchObject({ state: "dead", errors: [{ error: "lease expired" }] });
+});
+
+test("on Node 20, the package loads, and starting a server says which Node it needs", async () => {
+  const program = `import("@corvo/testing").then((testing) => testing.startServer().catch((e) => console.log(e.message)))`;
+  const { stdout } = await promisify(execFile)(await prepareNode20(), ["-e", program], { cwd: import.meta.dirname });
+  expect(stdout).toMatch(/^The Corvo server needs Node 24 or newer, but these tests run on Node 20\./);
 });

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
-import { type Log, resolveServerOptions, startServer as start, withVirtualClock } from "@corvo/server";
+import type { Log } from "@corvo/server";
 
 export interface TestServerOptions {
   /** Flags of `corvo server` by name, for example `{ "max-payload-size": "1MiB" }`. */
@@ -41,6 +41,10 @@ export interface TestServer extends AsyncDisposable {
  * moves it.
  */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
+  if (Number.parseInt(process.versions.node, 10) < 24)
+    throw new Error(`The Corvo server needs Node 24 or newer, but these tests run on Node ${process.versions.node}.`);
+  // The server is loaded only now, so that an older Node gets the message above and not a syntax error.
+  const { resolveServerOptions, startServer: start, withVirtualClock } = await import("@corvo/server");
   const folder = await mkdtemp(join(tmpdir(), "corvo-testing-"));
   const flags = {
     "log-segment-size": "1MiB", // the defaults fill each new directory with 256 MiB of zeros

@@ -3,10 +3,12 @@ package corvotest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -186,5 +188,30 @@ func TestStartFindsTheServerInTheNpmPackageOfAProject(t *testing.T) {
 	t.Setenv("PATH", "")
 	if url := corvotest.Start(t).URL; url != "http://installed" {
 		t.Error(url)
+	}
+}
+
+// fatalRecorder is a test that sends the message of Fatalf to a channel instead of failing.
+type fatalRecorder struct {
+	testing.TB
+	messages chan string
+}
+
+func (r fatalRecorder) Fatalf(format string, args ...any) {
+	r.messages <- fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func TestStartReportsWhyTheServerDidNotStart(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "corvo")
+	script := "#!/bin/sh\nexec >&-\nsleep 0.1\necho 'error: corvo needs Node 24' >&2\nexit 1\n"
+	if err := os.WriteFile(program, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("CORVO_BIN", program)
+	recorder := fatalRecorder{t, make(chan string)}
+	go corvotest.Start(recorder)
+	if message := <-recorder.messages; !strings.Contains(message, "corvo needs Node 24") {
+		t.Error(message)
 	}
 }

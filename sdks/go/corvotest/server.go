@@ -67,6 +67,9 @@ func Start(t testing.TB) *Server {
 	var ready struct{ URL string }
 	select {
 	case line := <-lines:
+		if line == "" {
+			<-ended // The process is exiting, and only then is its error message complete.
+		}
 		if err := json.Unmarshal([]byte(line), &ready); err != nil || ready.URL == "" {
 			t.Fatalf("corvotest: the server did not start: %s%s", line, errors)
 		}

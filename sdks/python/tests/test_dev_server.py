@@ -57,3 +57,12 @@ def test_the_npm_package_starts_and_stops(monkeypatch: pytest.MonkeyPatch) -> No
         assert server.now()
     with server.connect_sync(tries=1) as client, pytest.raises(corvo.UnavailableError):
         client.server_version()
+
+
+def test_a_server_that_does_not_start_says_why(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    program = tmp_path / "corvo"
+    program.write_text("#!/bin/sh\necho 'error: corvo needs Node 24' >&2\nexit 1\n")
+    program.chmod(0o755)
+    monkeypatch.setenv("CORVO_BIN", str(program))
+    with pytest.raises(RuntimeError, match="corvo needs Node 24"):
+        DevServer()

@@ -1,66 +1,75 @@
+// Packs the SDK, installs it with npm on a real Node 20, and runs programs with it there.
 import { execFile } from "node:child_process";
-import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdir, readFile, writeFile } from "node:fs/promises";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { freePort } from "../../../packages/bench/src/free-port.js";
-import { TestServer } from "./testing/server.js";
+import { serveInRealTime, temporaryDirectory } from "../../../server/test/harness.js";
+import { prepareNode20 } from "../node20.mjs";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const run = promisify(execFile);
+const folder = temporaryDirectory();
+let env: NodeJS.ProcessEnv;
 
-/** As npm does it, but with the dependencies of this checkout; `npm run prove` installs them too. */
-async function install(folder: string): Promise<void> {
-  await run(process.execPath, ["tools/pack.mjs", "--only", "sdk", "--to", folder], { cwd: root });
-  const [archive] = (await readdir(folder)).filter((name) => name.endsWith(".tgz"));
-  const place = join(folder, "node_modules/@corvo/sdk");
-  await mkdir(place, { recursive: true });
-  await run("tar", ["-xzf", join(folder, archive), "-C", place, "--strip-components=1"]);
-  for (const scope of ["@bufbuild", "@connectrpc"])
-    await symlink(join(root, "node_modules", scope), join(folder, "node_modules", scope));
-}
+/** Runs a program in the user's folder, where `node` is Node 20. */
+const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd: folder, env });
 
-test("the package works outside of this checkout, with the programs of its README", async () => {
-  const folder = await mkdtemp(join(tmpdir(), "corvo-package-"));
-  const server = await TestServer.start();
-  try {
-    await install(folder);
-    const { license, private: isPrivate } = JSON.parse(
-      await readFile(join(folder, "node_modules/@corvo/sdk/package.json"), "utf8"),
-    );
-    expect([license, isPrivate]).toEqual(["Apache-2.0", undefined]);
-    expect(await readdir(join(folder, "node_modules/@corvo/sdk"))).toEqual(
-      expect.arrayContaining(["LICENSE", "examples", "sbom.cdx.json"]),
-    );
-    const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
-    await writeFile(join(folder, "package.json"), '{"type":"module"}');
-    const first = /```ts\n(.*?)```/s.exec(readme)![1];
-    await writeFile(join(folder, "first.ts"), first);
-    const calls = /## Schedules.*?```ts\n(.*?)```/s.exec(readme)![1];
-    await writeFile(join(folder, "calls.ts"), first.slice(0, first.indexOf("void worker.run()")) + calls);
-    const tsc = [join(root, "node_modules/typescript/bin/tsc"), "--module", "nodenext", "--strict", "--skipLibCheck"];
-    await run(process.execPath, [...tsc, "--target", "es2022", "first.ts", "calls.ts"], { cwd: folder });
-    const env = { ...process.env, CORVO_SERVER: server.url };
-    expect(await run(process.execPath, ["first.js"], { cwd: folder, env })).toEqual({
-      stdout: "64-cat.png\n",
-      stderr: "",
-    });
-    expect((await run(process.execPath, ["calls.js"], { cwd: folder, env })).stdout).toContain("held");
-    // In a process of its own, where neither the test runner nor a call keeps it alive.
-    const program = (text: string) =>
-      run(process.execPath, ["--input-type=module", "-e", `import { connect, Worker } from "@corvo/sdk"; ${text}`], {
-        cwd: folder,
-        env,
-      });
-    await program(`await connect().enqueue("h", 1);`);
-    const withHealth = await program(`const worker = new Worker(connect(), { health: ${await freePort()} });
-      await worker.handle("h", () => void worker.stop()).run();
-      console.log("ended");`);
-    expect(withHealth.stdout).toBe("ended\n");
-  } finally {
-    await server.end();
-    await rm(folder, { recursive: true, force: true });
-  }
+/** Runs some code in its own process, which neither the test runner nor another call keeps alive. */
+const evaluate = (code: string) =>
+  run("node", "--input-type=module", "-e", `import { connect, Worker } from "@corvo/sdk"; ${code}`);
+
+let installation: { stderr: string };
+beforeAll(async () => {
+  const PATH = dirname(await prepareNode20()) + delimiter + process.env.PATH;
+  const inherited = Object.entries(process.env).filter(([name]) => name !== "npm_config_local_prefix");
+  env = { ...Object.fromEntries(inherited), PATH, CORVO_SERVER: (await serveInRealTime()).url };
+  const { packSdk } = await import(`${root}tools/pack-npm.mjs`);
+  await packSdk(folder);
+  const [archive] = await readdir(folder);
+  await writeFile(join(folder, "package.json"), '{"type":"module"}');
+  const flags = ["--engine-strict", "--prefer-offline", "--no-audit", "--no-fund", "--no-update-notifier"];
+  installation = await run("npm", "install", ...flags, `./${archive}`);
+});
+
+test("npm installs the package on Node 20 without a warning", async () => {
+  expect((await run("node", "--version")).stdout).toMatch(/^v20\./);
+  expect(installation.stderr).not.toMatch(/engine/i);
+  const installed = join(folder, "node_modules/@corvo/sdk");
+  const manifest = JSON.parse(await readFile(join(installed, "package.json"), "utf8"));
+  expect([manifest.license, manifest.private]).toEqual(["Apache-2.0", undefined]);
+  expect(await readdir(installed)).toEqual(expect.arrayContaining(["LICENSE", "examples", "sbom.cdx.json"]));
+});
+
+test("the programs of the README compile and run on Node 20", async () => {
+  const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
+  const first = /```ts\n(.*?)```/s.exec(readme)![1];
+  await writeFile(join(folder, "first.ts"), first);
+  const calls = /## Schedules.*?```ts\n(.*?)```/s.exec(readme)![1];
+  await writeFile(join(folder, "calls.ts"), first.slice(0, first.indexOf("void worker.run()")) + calls);
+  // Without --skipLibCheck, the compiler notices a declaration file that imports a package which is not installed.
+  const types = ["--types", "node", "--typeRoots", join(root, "node_modules/@types"), "--skipDefaultLibCheck"];
+  const flags = ["--module", "nodenext", "--strict", "--target", "es2022", ...types];
+  await run(process.execPath, join(root, "node_modules/typescript/bin/tsc"), ...flags, "first.ts", "calls.ts");
+  expect(await run("node", "first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
+  expect((await run("node", "calls.js")).stdout).toContain("held");
+});
+
+test("on Node 20, a worker finishes its job after SIGTERM, a stream reports it, and the process exits", async () => {
+  const output = await evaluate(`const client = connect();
+    const { id } = await client.enqueue("graceful", 1);
+    const running = new Worker(client, { health: ${await freePort()} })
+      .handle("graceful", () => new Promise((resolve) => {
+        process.once("SIGTERM", () => setImmediate(resolve, "finished"));
+        process.kill(process.pid, "SIGTERM");
+      }))
+      .run();
+    for await (const { type } of client.subscribe({ jobIds: [id] })) {
+      console.log(type);
+      if (type === "completed") break;
+    }
+    await running;
+    console.log((await client.job(id)).result);`);
+  expect(output).toEqual({ stdout: "enqueued\nstarted\ncompleted\nfinished\n", stderr: "" });
 });

@@ -7,9 +7,12 @@ import json
 import os
 import shutil
 import subprocess
+import sys
+import threading
 import urllib.error
 import urllib.request
 import uuid
+from collections import deque
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Self
@@ -47,12 +50,26 @@ class DevServer:
         self.namespace: str | None = None
         self.moved = False
         command = [_program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"]
-        self._process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        self._process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self._last_errors: deque[str] = deque(maxlen=20)
+        self._error_reader = threading.Thread(target=self._forward_errors, daemon=True)
+        self._error_reader.start()
         assert self._process.stdout
         line = self._process.stdout.readline()
         if not line:
-            raise RuntimeError(f"{' '.join(command)} ended with exit code {self._process.wait()}")
+            code = self._process.wait()
+            self._error_reader.join()
+            self._process.stdout.close()
+            raise RuntimeError(f"{' '.join(command)} exited with code {code}:\n{''.join(self._last_errors)}")
         self.url: str = json.loads(line)["url"]
+
+    def _forward_errors(self) -> None:
+        """Copies the server's stderr to ours, and keeps its last lines to explain a failed start."""
+        assert self._process.stderr
+        with self._process.stderr as lines:
+            for line in lines:
+                self._last_errors.append(line)
+                sys.stderr.write(line)
 
     def __enter__(self) -> Self:
         return self

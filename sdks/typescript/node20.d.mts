@@ -1,0 +1,1 @@
+export function prepareNode20(): Promise<string>;
