@@ -1,19 +1,34 @@
 #!/usr/bin/env node
 // Checks that generated code and common tools work with the server: each enqueues, fetches and completes one job.
-//   node conformance/clients/run.mjs [--url http://127.0.0.1:8080] [--only go,python,python-v0.3,grpcurl,ghz,buf,curl] [--prepare] Without --url, it starts a server, which needs a build. Programs are built once into node_modules/.cache/corvo-clients. Missing tools are reported and skipped; with CI=true they are an error. --prepare only builds.
+//
+//   npx node conformance/clients/run.mjs [--url URL] [--only go,python,python-v0.3,grpcurl,ghz,buf,curl] [--prepare]
+//
+// Without --url, it starts a server, which needs a build. --prepare only builds the programs, once, into
+// node_modules/.cache/corvo-clients. A missing tool is reported and skipped; with CI=true it is an error.
 import { execFile, spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
+import { environment, prepare as preparePython } from "../../sdks/python/environment.mjs";
 import { goTestEnvironment } from "../../tools/toolchain.mjs";
 import * as tools from "./tools.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const cache = join(root, "node_modules", ".cache", "corvo-clients");
+const oldPackages = join(cache, "python-v0.3-packages");
 const exec = promisify(execFile);
 Object.assign(process.env, goTestEnvironment);
 /** Tools that are compiled from their modules, once. `docs/tools.md` names the same versions. */
@@ -29,15 +44,16 @@ async function goTool(name) {
   return program;
 }
 
-/** The Python of a virtual environment with the requirements of a folder. */
-async function pythonFor(name) {
-  const python = join(cache, name, "bin", "python");
-  const done = join(cache, name, "pyvenv.cfg");
-  const requirements = join(here, name, "requirements.txt");
-  if (!existsSync(python) || !fresh(done, [requirements])) {
-    rmSync(join(cache, name), { recursive: true, force: true });
-    await exec("python3", ["-m", "venv", join(cache, name)]);
-    await exec(python, ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", requirements]);
+/** Installs the packages of v0.3 into a folder. They need a newer protobuf than the SDK's environment has. */
+async function installOldPackages() {
+  const python = await preparePython();
+  const stamp = join(oldPackages, "requirements.txt");
+  const requirements = join(here, "python-v0.3", "requirements.txt");
+  if (!fresh(stamp, [requirements])) {
+    rmSync(oldPackages, { recursive: true, force: true });
+    const flags = ["--quiet", "--disable-pip-version-check", "--no-compile", "--target", oldPackages];
+    await exec(python, ["-m", "pip", "install", ...flags, "-r", requirements]);
+    writeFileSync(stamp, readFileSync(requirements));
   }
   return python;
 }
@@ -56,17 +72,22 @@ const clients = {
   },
   python: {
     needs: "python3",
-    prepare: () => pythonFor("python"),
+    prepare: preparePython,
     run: (python, url, prefix) =>
       printed(python, [join(here, "python", "client.py"), url, `${prefix}-py`], {
         PYTHONPATH: [join(root, "gen", "python"), process.env.PYTHONPATH].filter(Boolean).join(delimiter),
-        PYTHONDONTWRITEBYTECODE: "1",
+        PYTHONPYCACHEPREFIX: environment().PYTHONPYCACHEPREFIX,
       }),
   },
   "python-v0.3": {
     needs: "python3",
-    prepare: () => pythonFor("python-v0.3"),
-    run: (python, url, prefix) => printed(python, [join(here, "python-v0.3", "client.py"), url, `${prefix}-old`]),
+    prepare: installOldPackages,
+    run: (python, url, prefix) =>
+      // -S hides the packages of the SDK's environment.
+      printed(python, ["-S", join(here, "python-v0.3", "client.py"), url, `${prefix}-old`], {
+        PYTHONPATH: oldPackages,
+        PYTHONPYCACHEPREFIX: environment().PYTHONPYCACHEPREFIX,
+      }),
   },
   grpcurl: {
     needs: "go",

@@ -13,9 +13,9 @@ export class Bed {
     if (servers.length > 1) this.cluster = new DevCluster(servers);
   }
 
-  /** `program`: `bin/corvo`. */
-  static async start(program: string, nodes: number): Promise<Bed> {
-    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.of(program))));
+  /** Starts a single server, or a cluster if `nodes` is more than 1. */
+  static async start(nodes: number): Promise<Bed> {
+    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create())));
     try {
       await (bed.cluster ?? bed.servers[0]).start();
       await bed.setKey({ name: "admin", key: adminKey, role: "admin" });
@@ -27,6 +27,10 @@ export class Bed {
       throw thrown;
     }
     return bed;
+  }
+
+  get isCluster(): boolean {
+    return this.cluster !== undefined;
   }
 
   /** What drivers connect to, with commas between. The founder of a cluster comes last, so calls begin at a follower. */

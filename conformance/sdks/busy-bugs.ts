@@ -10,8 +10,8 @@ export interface Bug {
   answer?: (verb: string, answer: Answer) => Answer;
 }
 
-/** Bugs that the account of a busy SDK must show, with what it says. `leavesOpen`: a job never ends. */
-export const busyBugs: readonly (Bug & { shown: RegExp; leavesOpen?: true })[] = [
+/** Bugs that the account of a busy SDK must show, with what it says. `stuckJobs` is how many jobs never finish. */
+export const busyBugs: readonly (Bug & { shown: RegExp; stuckJobs?: number })[] = [
   {
     what: "adds a job twice",
     shown: /^there are \d+ jobs, but \d+ were added$/,
@@ -32,7 +32,7 @@ export const busyBugs: readonly (Bug & { shown: RegExp; leavesOpen?: true })[] =
   {
     what: "forgets a job in hand",
     shown: /^job_\w+ is active$/,
-    leavesOpen: true,
+    stuckJobs: 1,
     request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, run: "none" } : args),
   },
 ];

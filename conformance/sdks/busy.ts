@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Rest } from "../../server/test/rest.js";
+import { scaled } from "../../tools/scale.js";
 import { type Bug, Planted } from "./busy-bugs.js";
 import type { Driver, DriverEvent } from "./driver.js";
 import { aligned } from "./report.js";
@@ -31,6 +32,9 @@ interface Job {
 const open = ["pending", "active", "held", "scheduled", "retrying"];
 const ended = ["completed", "dead", "cancelled"];
 const waitingMax = 1000;
+const pauseBetweenListsMs = scaled(250, 50);
+/** On an overloaded machine, a job can lose all its default attempts to expired leases. Only a proof counts that as a failure. */
+const jobOptions = scaled({ maxAttempts: 100, backoff: "none" }, {});
 
 /** One SDK that adds jobs and does them. The result of each job is the number that it was added with. */
 export class Busy {
@@ -61,20 +65,26 @@ export class Busy {
     return busy;
   }
 
-  /** Adds jobs until the signal fires. Each list has a request ID, so it is repeated until it has an answer. */
-  async add(over: AbortSignal): Promise<void> {
-    for (let n = 0; !over.aborted; n += 10) {
-      const jobs = Array.from({ length: 10 }, (_, i) => ({ queue: this.queue, payload: n + i }));
-      const { jobs: added } = await this.must("enqueueMany", { jobs, requestId: `${this.queue}-${n}` });
-      for (const [i, { id }] of (added as { id: string }[]).entries()) this.added.set(id, n + i);
-      do await sleep(50);
+  /** Adds jobs until the signal fires. */
+  async addUntil(over: AbortSignal): Promise<void> {
+    while (!over.aborted) {
+      await this.addTenJobs();
+      do await sleep(pauseBetweenListsMs);
       while (this.added.size - this.handled.size > waitingMax && !over.aborted);
     }
   }
 
-  /** Compares the server's jobs with those that were added. `patienceMs`: how long nothing may happen to open jobs. */
-  async account(rest: Rest, patienceMs: number): Promise<Account> {
-    const total = await this.rested(rest, patienceMs);
+  /** The list has a request ID, so the request can be retried until it gets a response. */
+  async addTenJobs(): Promise<void> {
+    const n = this.added.size;
+    const jobs = Array.from({ length: 10 }, (_, i) => ({ queue: this.queue, payload: n + i, options: jobOptions }));
+    const { jobs: added } = await this.must("enqueueMany", { jobs, requestId: `${this.queue}-${n}` });
+    for (const [i, { id }] of (added as { id: string }[]).entries()) this.added.set(id, n + i);
+  }
+
+  /** Compares the server's jobs with those that were added, once no more than `stuckJobs` of them are still running. */
+  async account(rest: Rest, stuckJobs = 0): Promise<Account> {
+    const total = await this.rested(rest, stuckJobs);
     const wrong: string[] = [];
     if (total !== this.added.size) wrong.push(`there are ${total} jobs, but ${this.added.size} were added`);
     const ids = [...this.added.keys()];
@@ -121,8 +131,8 @@ export class Busy {
     return this.driver.close();
   }
 
-  /** Waits until no job is open, or until nothing changes any more. Returns how many jobs the queue has. */
-  private async rested(rest: Rest, patienceMs: number): Promise<number> {
+  /** Waits until only `stuckJobs` are open, or until nothing has changed for a minute. Returns how many jobs the queue has. */
+  private async rested(rest: Rest, stuckJobs: number): Promise<number> {
     let last = "";
     for (let changedMs = performance.now(); ; await sleep(50)) {
       const queues = (await rest.get("queues")).json as Record<string, number | string>[];
@@ -131,7 +141,8 @@ export class Busy {
       const now = JSON.stringify([...open, ...ended].map((state) => queue[state]));
       if (now !== last) changedMs = performance.now();
       last = now;
-      if (count(open) === 0 || performance.now() - changedMs > patienceMs) return count([...open, ...ended]);
+      const isDone = count(open) === count(["active"]) && count(open) <= stuckJobs;
+      if (isDone || performance.now() - changedMs > 60_000) return count([...open, ...ended]);
     }
   }
 

@@ -22,7 +22,7 @@ export interface Step {
   gives?: Json;
   /** The reason with which it is refused, and the field. */
   fails?: { reason: string; field?: string };
-  /** Repeats the call until the result is as expected, for 5 s at most. */
+  /** Repeats the call until the result is as expected. */
   eventually: boolean;
 }
 
@@ -41,6 +41,10 @@ export function readCases(): Case[] {
     .filter((name) => name.endsWith(".yaml"))
     .sort()
     .flatMap((name) => casesOf(name.slice(0, -5), parse(readFileSync(`${folder}/${name}`, "utf8")) as Written[]));
+}
+
+export function hasStep({ steps }: Case, verb: string): boolean {
+  return steps.some((step) => step.verb === verb);
 }
 
 function casesOf(file: string, written: readonly Written[]): Case[] {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../packages/bench/src/free-port.js";
+import { corvo } from "../../server/test/process.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { FaultyProxy } from "./proxy.js";
 
@@ -19,11 +20,11 @@ export class DevServer {
   /** Of its next start. */
   flags = ["--bind", "127.0.0.1:0"];
 
-  private constructor(private readonly program: string) {}
+  private constructor() {}
 
-  /** It does not run yet. `program`: `bin/corvo`. */
-  static async of(program: string): Promise<DevServer> {
-    const server = new DevServer(program);
+  /** Returns a server whose proxy listens, but whose process has not been started. */
+  static async create(): Promise<DevServer> {
+    const server = new DevServer();
     server.net = await FaultyProxy.listen(() => server.port);
     return server;
   }
@@ -33,7 +34,7 @@ export class DevServer {
   }
 
   async start(): Promise<void> {
-    const args = [this.program, "dev", "--virtual-clock", "-o", "json", ...this.flags];
+    const args = [corvo, "dev", "--virtual-clock", "-o", "json", ...this.flags];
     const env = { ...process.env, ...smallFilesEnv };
     const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
     this.child = child;

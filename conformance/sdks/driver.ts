@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { onLines } from "./lines.js";
 import { difference } from "./values.js";
 
 /** A refusal as a driver reports it. `status`: only REST, which has no reasons but codes. */
@@ -55,7 +56,7 @@ export class ProcessDriver implements Driver {
     private readonly log: (line: string) => void,
     private readonly heard?: (event: DriverEvent) => void,
   ) {
-    createInterface({ input: child.stdout as NodeJS.ReadableStream }).on("line", (line) => this.receive(line));
+    onLines(child.stdout as NodeJS.ReadableStream, (line) => this.receive(line));
     createInterface({ input: child.stderr as NodeJS.ReadableStream }).on("line", (line) => log(`${name} ! ${line}`));
     child.stdin?.on("error", () => {}); // its exit says more
     this.exit = new Promise((resolve) => {
@@ -102,6 +103,7 @@ export class ProcessDriver implements Driver {
     const fits = (event: DriverEvent): boolean => difference(event, wanted) === undefined;
     const at = this.events.findIndex(fits);
     if (at >= 0) return Promise.resolve(this.events.splice(at, 1)[0]);
+    if (this.over !== undefined) return Promise.reject(new Error(this.over));
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.waiting = this.waiting.filter((one) => one !== waiting);

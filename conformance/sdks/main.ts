@@ -1,8 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { Bed } from "./bed.js";
+import { readCases } from "./case.js";
 import { plants } from "./plants.js";
 import { table } from "./report.js";
-import { driverNames, runSuite } from "./suite.js";
+import { driverNames, type Outcome, type PlayOptions, playCases } from "./suite.js";
 
 /** The command line of `run.mjs`. Resolves with the exit code. */
 export async function main(argv: readonly string[]): Promise<number> {
@@ -23,14 +25,21 @@ export async function main(argv: readonly string[]): Promise<number> {
   }
   const plant = values.plant === undefined ? undefined : plants[values.plant];
   const drivers = values.driver?.split(",") ?? (plant ? [plant.sdk] : driverNames());
-  const report = await runSuite({
-    drivers,
-    text: values.text,
-    nodes: values.cluster ? 3 : 1,
-    plant,
+  const cases = readCases().filter(({ name }) => name.includes(values.text ?? ""));
+  const options: PlayOptions = {
     onWrong: (driver, name, why) => process.stderr.write(`${driver}: ${name}\n    ${why}\n`),
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
-  });
+  };
+  const report: Outcome[] = [];
+  const bed = await Bed.start(values.cluster ? 3 : 1);
+  try {
+    for (const driver of drivers)
+      report.push(
+        await playCases(bed, driver, cases, { ...options, plant: driver === plant?.sdk ? plant : undefined }),
+      );
+  } finally {
+    await bed.close();
+  }
   process.stdout.write(`${table(report)}\n`);
   if (values.json) writeFileSync(values.json, `${JSON.stringify(report, null, 2)}\n`);
   return report.some(({ wrong }) => wrong.length > 0) ? 1 : 0;

@@ -13,9 +13,9 @@ import { difference, filled, type Scope } from "./values.js";
 type Args = Record<string, unknown>;
 type Made = Record<string, unknown>;
 
-const eventMs = 15_000;
-const eventuallyMs = 15_000;
-/** For a job that is there: only a busy machine needs it. */
+/** How long a step waits for something that must happen. The limit only ends a case that fails. */
+const waitMsMax = 60_000;
+/** How long a fetch waits for a job that is already there. Only a busy machine needs this. */
 const fetchMs = 10_000;
 /** A heartbeat keeps a lease for at least this time. */
 const renewalMs = 60_000;
@@ -27,8 +27,8 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
     bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
   /** Waits for an event of the driver. */
-  async event({ driver, workers }, { withinMs = eventMs, ...wanted }) {
-    const event = await driver.event(wanted, Number(withinMs));
+  async event({ driver, workers }, wanted) {
+    const event = await driver.event(wanted, waitMsMax);
     if (event.event === "stopped") workers.delete(String(event.worker));
     return event;
   },
@@ -68,7 +68,7 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
 };
 
 async function until(otherwise: string, holds: () => Promise<boolean>): Promise<void> {
-  for (const untilMs = performance.now() + eventuallyMs; !(await holds()); await sleep(10))
+  for (const untilMs = performance.now() + waitMsMax; !(await holds()); await sleep(10))
     if (performance.now() > untilMs) throw new Error(otherwise);
 }
 
@@ -125,7 +125,7 @@ class Player {
   }
 
   async run(step: Step): Promise<string | undefined> {
-    const untilMs = performance.now() + eventuallyMs;
+    const untilMs = performance.now() + waitMsMax;
     for (;;) {
       const why = await this.once(step);
       if (why === undefined || !step.eventually || performance.now() > untilMs) return why;
@@ -213,7 +213,7 @@ class Player {
     this.unblock();
     for (const worker of this.workers) {
       await this.driver.request("stop", { worker });
-      await this.driver.event({ event: "stopped", worker }, eventMs).catch(() => {});
+      await this.driver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});
     }
   }
 }

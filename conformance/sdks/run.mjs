@@ -1,8 +1,7 @@
 #!/usr/bin/env node
 // Plays the cases of this folder with the drivers of the SDKs and with single calls of each protocol. Needs a build.
-//   node conformance/sdks/run.mjs [--driver go,python] [-t TEXT] [-v] [--cluster] [--json FILE] [--plant NAME]
-import { register } from "tsx/esm/api";
+//   npx node conformance/sdks/run.mjs [--driver go,python] [-t TEXT] [-v] [--cluster] [--json FILE] [--plant NAME]
+import "../../tools/typescript-loader.mjs";
 
-register();
 const { main } = await import("./main.ts");
 process.exitCode = await main(process.argv.slice(2));

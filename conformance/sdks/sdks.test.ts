@@ -1,50 +1,61 @@
-import { expect, test } from "vitest";
-import { readCases } from "./case.js";
+// Plays the cases on a single server. A proof plays all of them with every driver. `npm test` plays all of them with the
+// TypeScript SDK on Node 20, and a fixed sample with each other driver.
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { proving } from "../../tools/scale.js";
+import { Bed } from "./bed.js";
+import { type Case, hasStep, readCases } from "./case.js";
 import { plants, writePatch } from "./plants.js";
-import { table } from "./report.js";
-import { driverNames, runSuite, type Suite, sdkNames } from "./suite.js";
+import { node20Driver, playCases, protocolNames, sdkNames } from "./suite.js";
+
+const cases = readCases();
+const protocols = protocolNames();
+
+/** Returns the cases that a driver plays. The samples are offset from each other, so that they cover different cases. */
+function casesFor(driver: string): Case[] {
+  if (proving || driver === node20Driver) return cases;
+  if (protocols.includes(driver))
+    return cases.filter((_, i) => i % (2 * protocols.length) === protocols.indexOf(driver));
+  const noticesBug = ({ name }: Case) => Object.values(plants).some((p) => p.sdk === driver && p.noticedBy === name);
+  const offset = sdkNames().indexOf(driver);
+  // On Node 24, the TypeScript SDK differs only in how Node handles a network that fails.
+  const isSampled = (one: Case, i: number) =>
+    driver === "typescript" ? hasStep(one, "net") && !hasStep(one, "pause") : hasStep(one, "work") || i % 3 === offset;
+  return cases.filter((one, i) => isSampled(one, i) || noticesBug(one));
+}
 
 test("there are cases for what clients rely on, each with a name of its own", () => {
-  const names = readCases().map(({ name }) => name);
+  const names = cases.map(({ name }) => name);
   expect(names.length).toBeGreaterThanOrEqual(250);
   expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
 });
 
-/** `npm run prove -- sdks` has every driver play all cases, on one node and on three. */
-const proves = process.env.CORVO_SDK_SECONDS !== undefined;
+// Some cases wait in real time, so three groups of drivers run side by side. Each needs its own server, because cases
+// move its clock and break its network.
+describe.concurrent.each([
+  { group: "TypeScript on Node 20", drivers: [node20Driver] },
+  { group: "Go and the protocols", drivers: ["go", ...protocols] },
+  { group: "the other SDKs", drivers: sdkNames().filter((sdk) => sdk !== "go") },
+])("$group", ({ drivers }) => {
+  let bed: Bed;
+  beforeAll(async () => {
+    bed = await Bed.start(1);
+  });
+  afterAll(() => bed?.close());
 
-async function expectKept(suite: Suite): Promise<void> {
-  const outcomes = await runSuite(suite);
-  console.log(table(outcomes));
-  expect(outcomes.flatMap(({ driver, wrong }) => wrong.map((one) => ({ driver, ...one })))).toEqual([]);
-  expect(outcomes.map(({ passed }) => passed)).not.toContain(0);
-}
+  test.sequential.each(drivers)("%s passes its cases", { timeout: 600_000 }, async (driver) => {
+    const { passed, wrong } = await playCases(bed, driver, casesFor(driver));
+    expect(wrong).toEqual([]);
+    expect(passed).toBeGreaterThan(0);
+  });
 
-// With a share of 3, seven protocols play each case at least twice together.
-test("every SDK and every protocol keeps to all cases", { timeout: 900_000 }, () =>
-  expectKept({ drivers: driverNames(), share: proves ? 1 : 3 }),
-);
-
-test(
-  `on three nodes, too: ${proves ? "all cases" : "those that kill the leader"}`,
-  { timeout: proves ? 3_600_000 : 600_000 },
-  () =>
-    expectKept({
-      nodes: 3,
-      ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: " }),
-    }),
-);
-
-test.each(Object.entries(plants))(
-  "a case passes, and fails when its SDK has the bug %s",
-  { timeout: 300_000 },
-  async (_, plant) => {
-    const suite = { drivers: [plant.sdk], text: plant.noticedBy };
-    expect(await runSuite(suite)).toMatchObject([{ passed: 1, wrong: [] }]);
-    const wrong = [{ name: plant.noticedBy, why: expect.stringMatching(plant.why) }];
-    expect(await runSuite({ ...suite, plant })).toMatchObject([{ passed: 0, wrong }]);
-  },
-);
+  // The test above has shown that the same case passes without the bug.
+  const ownPlants = Object.entries(plants).filter(([, { sdk }]) => drivers.includes(sdk));
+  test.sequential.each(ownPlants)("a case fails when its SDK has the bug %s", async (_, plant) => {
+    const noticing = casesFor(plant.sdk).filter(({ name }) => name === plant.noticedBy);
+    const { wrong } = await playCases(bed, plant.sdk, noticing, { plant });
+    expect(wrong).toEqual([{ name: plant.noticedBy, why: expect.stringMatching(plant.why) }]);
+  });
+});
 
 test("a bug is not planted in code that has changed", () => {
   const plant = { ...plants["new-request-id"], right: "a line that is gone" };

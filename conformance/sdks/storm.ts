@@ -13,23 +13,26 @@ const weathers: readonly Weather[] = [
   { bytesPerSecond: 20_000 },
 ];
 
-/** Changes the weather of one network after the other until the signal fires, then clears it. */
+/** Changes the weather of one network after the other until the signal fires, then clears it. Each weather occurs at least once. */
 export async function storm(nets: readonly FaultyProxy[], over: AbortSignal): Promise<void> {
-  for (let i = 0; !over.aborted; i++) {
+  for (let i = 0; i < weathers.length || !over.aborted; i++) {
     nets[i % nets.length].set(weathers[i % weathers.length]);
-    await sleep(400, undefined, { signal: over }).catch(() => {});
+    await sleep(400);
   }
   for (const net of nets) net.set({});
 }
 
-/** Kills the leader each time when all nodes vote again. Returns how often. */
-export async function killLeaders(nodes: readonly ClusterNode[], over: AbortSignal): Promise<number> {
-  for (let killed = 0; ; killed++) {
-    await sleep(2000, undefined, { signal: over }).catch(() => {});
-    if (over.aborted) return killed;
+/** Kills the leader at least once, and again whenever all nodes vote, until `seconds` have passed. Returns how often. */
+export async function killLeaders(nodes: readonly ClusterNode[], seconds: number): Promise<number> {
+  const endMs = performance.now() + seconds * 1000;
+  let killed = 0;
+  do {
+    await sleep(2000);
     const leader = await leaderOf(nodes);
     await leader.kill();
     await leader.start();
     await voting(nodes);
-  }
+    killed++;
+  } while (performance.now() < endMs);
+  return killed;
 }

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { Bed } from "./bed.js";
-import { type Case, readCases } from "./case.js";
+import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
+import type { Bed } from "./bed.js";
+import { type Case, hasStep } from "./case.js";
 import { adminKey } from "./dev-servers.js";
 import { type Driver, type DriverEvent, type Prepared, ProcessDriver } from "./driver.js";
 import { type Patch, type Plant, removePatch, writePatch } from "./plants.js";
@@ -12,18 +13,14 @@ import { lines } from "./raw/transports.js";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-export interface Suite {
-  drivers: readonly string[];
-  /** Only cases with this text in their name. */
-  text?: string;
-  /** Servers: 1, the default, or a cluster of 3. */
-  nodes?: number;
-  /** Each protocol plays one case in so many, each protocol others. Default 1: all. SDKs always play all. */
-  share?: number;
-  /** A bug that its SDK has during this run. */
+/** The name of the driver that runs the TypeScript SDK on Node 20. */
+export const node20Driver = "typescript on node 20";
+
+export interface PlayOptions {
+  /** A bug that the driver's SDK has during this run. */
   plant?: Plant;
   log?: (line: string) => void;
-  /** Told at once of each case that is wrong. */
+  /** Is called at once for each case that goes wrong. */
   onWrong?: (driver: string, name: string, why: string) => void;
 }
 
@@ -43,9 +40,13 @@ export function sdkNames(): string[] {
   return readdirSync(`${here}drivers`).filter((name) => existsSync(`${here}drivers/${name}/driver.mjs`));
 }
 
-/** SDKs, then the protocols. */
+/** Returns the names of the drivers that make single calls of one protocol. */
+export function protocolNames(): string[] {
+  return Object.keys(lines);
+}
+
 export function driverNames(): string[] {
-  return [...sdkNames(), ...Object.keys(lines)];
+  return [...sdkNames(), node20Driver, ...protocolNames()];
 }
 
 /** Known failures by driver and by the beginning of a case's name, with the reason. */
@@ -53,39 +54,23 @@ export function knownFailures(): Record<string, Record<string, string>> {
   return JSON.parse(readFileSync(`${here}known-failures.json`, "utf8")) as Record<string, Record<string, string>>;
 }
 
-/** Plays all cases with each driver. SDKs have a server each and run side by side; the protocols share one. All share a cluster. */
-export async function runSuite(suite: Suite): Promise<Outcome[]> {
-  const { drivers, text, nodes = 1, share = 1, plant, log, onWrong } = suite;
-  const cases = readCases()
-    .filter(({ name }) => text === undefined || name.includes(text))
-    .filter(({ steps }) => nodes > 1 || steps.every(({ verb }) => verb !== "killLeader"));
-  const protocols = drivers.filter((name) => name in lines);
-  const sdks = drivers.filter((name) => !(name in lines));
-  const lanes = nodes > 1 ? [drivers] : [...sdks.map((name) => [name]), protocols];
+/** Plays those of the cases that the driver and the servers can play. The servers must not be used by another driver meanwhile. */
+export async function playCases(
+  bed: Bed,
+  name: string,
+  cases: readonly Case[],
+  { plant, log, onWrong }: PlayOptions = {},
+): Promise<Outcome> {
   const patch = plant && writePatch(plant);
+  let driver: Driver | undefined;
   try {
-    return (await Promise.all(lanes.filter((lane) => lane.length > 0).map((lane) => playLane(lane)))).flat();
+    driver = name in lines ? new RawDriver(name) : await startDriver(name, { log, patch });
+    await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
+    const possible = cases.filter((one) => bed.isCluster || !hasStep(one, "killLeader"));
+    return await playAll(possible, driver, bed, log, onWrong);
   } finally {
+    await driver?.close();
     if (patch) removePatch(patch);
-  }
-
-  async function playLane(lane: readonly string[]): Promise<Outcome[]> {
-    const bed = await Bed.start(`${root}bin/corvo`, nodes);
-    const done: Outcome[] = [];
-    try {
-      for (const name of lane) {
-        const start = { log, patch: name === plant?.sdk ? patch : undefined };
-        const driver = name in lines ? new RawDriver(name) : await startDriver(name, start);
-        await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
-        const first = protocols.indexOf(name);
-        const own = first < 0 ? cases : cases.filter((_, i) => (i + first) % share === 0);
-        done.push(await playAll(own, driver, bed, log, onWrong));
-        await driver.close();
-      }
-    } finally {
-      await bed.close();
-    }
-    return done;
   }
 }
 
@@ -97,10 +82,13 @@ interface Start {
 
 /** Builds and starts the driver of an SDK. */
 export async function startDriver(name: string, { log, heard, patch }: Start): Promise<Driver> {
-  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as {
+  const sdk = name === node20Driver ? "typescript" : name;
+  const { prepare } = (await import(`${here}drivers/${sdk}/driver.mjs`)) as {
     prepare(patch?: Patch): Promise<Prepared>;
   };
-  return ProcessDriver.start(name, await prepare(patch), root, log, heard);
+  const prepared = await prepare(patch);
+  if (name === node20Driver) prepared.command = await prepareNode20();
+  return ProcessDriver.start(name, prepared, root, log, heard);
 }
 
 async function playAll(
@@ -108,7 +96,7 @@ async function playAll(
   driver: Driver,
   bed: Bed,
   log: (line: string) => void = () => {},
-  onWrong: Suite["onWrong"] = () => {},
+  onWrong: PlayOptions["onWrong"] = () => {},
 ): Promise<Outcome> {
   const known = Object.entries(knownFailures()[driver.name] ?? {});
   const outcome: Outcome = { driver: driver.name, passed: 0, known: 0, wrong: [], ms: 0 };

@@ -85,8 +85,8 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(*counts)) {
 func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	server := servertest.Start(t)
 	client := connectTo(t, server.URL)
-	work(t, client, 300, func(events *counts) {
-		for _, after := range []int{20, 120} {
+	work(t, client, scaled(100, 300), func(events *counts) {
+		for _, after := range scaled([]int{20}, []int{20, 120}) {
 			events.reach(t, corvo.EventStarted, after)
 			server.Kill()
 			server.Start()

@@ -99,11 +99,12 @@ func doubling(t *testing.T, client *corvo.Client, queue string) {
 	start(t, worker)
 }
 
-func TestFiveThousandCallsAtOnce(t *testing.T) {
-	const calls = 5_000
-	server := servertest.Start(t)
-	client, other := connectTo(t, server.URL), connectTo(t, server.URL)
-	ctx := within(t)
+// In a proof, there are more calls than a connection has streams.
+func TestManyCallsAtOnce(t *testing.T) {
+	calls := scaled(100, 5_000)
+	other, queue := connect(t)
+	client := connectTo(t, servertest.Shared(t).URL, corvo.WithTimeout(10*time.Minute))
+	ctx := t.Context()
 	var all sync.WaitGroup
 	var failed atomic.Int64
 	for n := range calls {
@@ -111,18 +112,18 @@ func TestFiveThousandCallsAtOnce(t *testing.T) {
 		go func() {
 			defer all.Done()
 			var result int
-			if err := client.Call(ctx, corvo.To("q", n), &result); (err != nil || result != 2*n) && failed.Add(1) == 1 {
+			if err := client.Call(ctx, corvo.To(queue, n), &result); (err != nil || result != 2*n) && failed.Add(1) == 1 {
 				t.Errorf("%d gives %d: %v", n, result, err)
 			}
 		}()
 	}
 	added := 0
-	for _, err := range other.Subscribe(ctx, corvo.EventFilter{Types: []string{"enqueued"}}) {
+	for _, err := range other.Subscribe(ctx, corvo.EventFilter{Queues: []string{queue}, Types: []string{"enqueued"}}) {
 		if added++; err != nil || added == calls {
 			break
 		}
 	}
-	doubling(t, other, "q")
+	doubling(t, other, queue)
 	all.Wait()
 	if failed.Load() > 0 {
 		t.Errorf("%d calls have failed", failed.Load())

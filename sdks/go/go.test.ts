@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
+import { serveInRealTime } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
-import { TestServer } from "../typescript/src/testing/server.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -56,7 +56,7 @@ it.skipIf(skipped)(
     const { followReadme } = await import(`${root}tools/pack-try.mjs`);
     const packages = mkdtempSync(join(tmpdir(), "corvo-go-package-"));
     const empty = join(packages, "empty");
-    const server = await TestServer.start();
+    const server = await serveInRealTime();
     try {
       await packGo(packages);
       mkdirSync(empty);
@@ -68,7 +68,7 @@ it.skipIf(skipped)(
       await go(empty, "mod", "tidy");
       await go(empty, "build", ".");
     } finally {
-      await server.end();
+      await server.stop();
       rmSync(packages, { recursive: true, force: true });
     }
   },

@@ -3,6 +3,7 @@ package corvo_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -21,6 +22,14 @@ func TestMain(m *testing.M) {
 		return
 	}
 	servertest.Main(m)
+}
+
+// scaled chooses between the value for npm test and the value for npm run prove, as tools/scale.ts does.
+func scaled[T any](inTest, inProof T) T {
+	if seconds := os.Getenv("CORVO_PROVE_SECONDS"); seconds != "" && seconds != "0" {
+		return inProof
+	}
+	return inTest
 }
 
 // connect returns a client of the shared server, and a queue of the test's own.

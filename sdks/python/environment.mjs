@@ -24,7 +24,7 @@ export async function prepare() {
   rmSync(folder, { recursive: true, force: true });
   await exec("python3", ["-m", "venv", folder]);
   const pip = (...words) => exec(python, ["-m", "pip", ...words, "--quiet", "--disable-pip-version-check"]);
-  await pip("install", "-r", requirements);
+  await pip("install", "--no-compile", "-r", requirements);
   const names = ["grpcio", "protobuf", "googleapis-common-protos", "typing-extensions"];
   await pip("download", "-c", requirements, "-d", wheels, ...names);
   writeFileSync(stamp, wanted);

@@ -3,8 +3,9 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
-import { TestServer } from "../typescript/src/testing/server.js";
+import { scaled } from "../../tools/scale.js";
 import { environment, folder, here, prepare, wheels } from "./environment.mjs";
 
 let python: string;
@@ -35,12 +36,11 @@ test("types and style are right", async () => {
 }, 600_000);
 
 test("its own tests pass against real servers", async () => {
-  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "--durations=5"]);
-  console.log(output.trim());
+  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider"]);
   expect(output).not.toMatch(/skipped|xfailed/);
 }, 600_000);
 
-test("wheel and sdist each run the sdist's example in an empty environment", async () => {
+test("the built package runs the sdist's example in an empty environment", async () => {
   await run(python, ["-m", "build", "--no-isolation", "--outdir", temporary, "."]);
   const archives = readdirSync(temporary).sort();
   const [wheel, sdist] = archives;
@@ -49,10 +49,11 @@ test("wheel and sdist each run the sdist's example in an empty environment", asy
     expect.stringMatching(/^corvo_sdk-.*\.tar\.gz$/),
   ]);
   await run("tar", ["-xzf", sdist, "--strip-components=1"], { cwd: temporary });
-  const server = await TestServer.start();
+  const server = await serveInRealTime();
   try {
     const options = { cwd: temporary, env: { PATH: process.env.PATH, CORVO_SERVER: server.url } };
-    for (const archive of [wheel, sdist]) {
+    // The wheel was built from the sdist, so only a proof also installs the sdist itself.
+    for (const archive of scaled([wheel], [wheel, sdist])) {
       const empty = join(temporary, `${archive}-venv`);
       await run("python3", ["-m", "venv", "--without-pip", empty]);
       // Without a registry, the sdist is built with the tools of the environment for tests.
@@ -62,6 +63,6 @@ test("wheel and sdist each run the sdist's example in an empty environment", asy
       expect(await run(join(empty, "bin", "python"), [join("examples", "first.py")], options)).toBe("64-cat.png\n");
     }
   } finally {
-    await server.end();
+    await server.stop();
   }
 }, 600_000);

@@ -4,7 +4,7 @@
     - work: { worker: =w, options: { concurrency: 1 }, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1, options: { requestId: =once } }
       as: first
-    - event: { event: started, worker: =w, withinMs: 60000 }
+    - event: { event: started, worker: =w }
       as: one
     - killLeader:
     - finish: { run: $one.run, outcome: { return: 1 } }
@@ -12,7 +12,7 @@
       gives: { id: $first.id }
     - enqueue: { queue: =q, payload: 2 }
       as: second
-    - event: { event: started, worker: =w, withinMs: 60000 }
+    - event: { event: started, worker: =w }
       as: two
       gives: { job: { id: $second.id, attempt: 1 } }
     - finish: { run: $two.run, outcome: { return: 2 } }

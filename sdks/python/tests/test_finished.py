@@ -13,6 +13,7 @@ import grpc
 import pytest
 from fake_server import FakeServer
 from real_server import RealServer
+from scale import scaled
 from watching import until
 
 import corvo
@@ -51,16 +52,18 @@ def reading() -> bool:
     return any(thread.name == "corvo-events" for thread in threading.enumerate())
 
 
-async def test_5000_calls_share_one_stream(client: corvo.Client, queue: str, streams: list[str]) -> None:
+async def test_many_calls_share_one_stream(client: corvo.Client, queue: str, streams: list[str]) -> None:
+    count = scaled(100, 5_000)  # in a proof, more than a connection has streams
+
     @corvo.job(queue)
     async def double(task: int) -> int:
         return task * 2
 
     patient = client.with_options(timeout=120)
-    calls = asyncio.gather(*(patient.call(double, n, timeout=120) for n in range(5_000)))
-    await until(lambda: len(client._endings._waiters) == 5_000, 120)
+    calls = asyncio.gather(*(patient.call(double, n, timeout=120) for n in range(count)))
+    await until(lambda: len(client._endings._waiters) == count, 120)
     async with corvo.Worker(client, [double], concurrency=200):
-        assert await calls == [n * 2 for n in range(5_000)]
+        assert await calls == [n * 2 for n in range(count)]
     assert len(streams) == 1
     await until(lambda: not reading())
 

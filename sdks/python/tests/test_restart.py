@@ -6,12 +6,13 @@ from collections.abc import AsyncIterator
 
 import pytest
 from real_server import RealServer
+from scale import scaled
 from watching import Events, until
 
 import corvo
 
-JOBS = 600
-KILLS = 2
+JOBS = scaled(200, 600)
+KILLS = scaled(1, 2)
 
 
 @pytest.fixture

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { type CorvoClient, connect } from "./index.js";
-import { TestServer } from "./testing/server.js";
 
 let server: TestServer;
 let admin: CorvoClient;
 let rootKey: string;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   const open = connect({ url: server.url });
   expect((await open.access.whoAmI()).open).toBe(true);
   const { key } = await open.access.createKey("root", { role: "admin" });
@@ -16,7 +16,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   admin.close();
-  await server.end();
+  await server.stop();
 });
 
 test("keys with roles and scopes, until they are revoked", async () => {

@@ -1,11 +1,11 @@
-import { context, SpanKind, trace } from "@opentelemetry/api";
+import { context, propagation, SpanKind, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, onTestFinished } from "vitest";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { connect, Worker } from "./index.js";
-import { TestServer } from "./testing/server.js";
 
-const started = await TestServer.start();
-afterAll(() => started.end());
+const started = await serveInRealTime();
+afterAll(() => started.stop());
 
 it("a backup is complete, and a dry run of its restore says what is in it", async () => {
   const corvo = connect({ url: started.url });
@@ -24,6 +24,10 @@ it("a worker continues the trace of whoever enqueued", async () => {
   const exporter = new InMemorySpanExporter();
   const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
   provider.register();
+  onTestFinished(() => {
+    for (const api of [trace, context, propagation]) api.disable();
+    Reflect.deleteProperty(globalThis, Symbol.for("opentelemetry.js.api.1")); // the SDK looks for this symbol
+  });
   const corvo = connect({ url: started.url });
   const span = trace.getTracer("test").startSpan("order");
   await context.with(trace.setSpan(context.active(), span), () => corvo.enqueue("traced", {}));

@@ -1,17 +1,17 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { agent, connect, Worker } from "./index.js";
 import { during, Events } from "./testing/events.js";
-import { TestServer } from "./testing/server.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   client = connect({ url: server.url });
 });
 afterAll(async () => {
   client.close();
-  await server.end();
+  await server.stop();
 });
 
 test("an agent goes on, asks a person, is sent back with a note, and is done; every iteration is on record", async () => {

@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { type ChainOptions, type ChainStep, connect } from "./index.js";
-import { TestServer } from "./testing/server.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   client = connect({ url: server.url });
 });
 afterAll(async () => {
   client.close();
-  await server.end();
+  await server.stop();
 });
 
 /** Fetches the next job of a queue, which must be there. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
-import { TestServer } from "./testing/server.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
 
 const contents = `
 import { connect, Worker } from "./index.js";
@@ -18,11 +18,11 @@ client.call("q", 1).then(console.log).finally(worker.stop);
 const run = promisify(execFile);
 const dist = join(import.meta.dirname, "../dist");
 
+const server = await serveInRealTime();
+
 async function started() {
   const folder = await mkdtemp(join(tmpdir(), "corvo-bundle-"));
   onTestFinished(() => rm(folder, { recursive: true }));
-  const server = await TestServer.start();
-  onTestFinished(() => server.end());
   const options = { cwd: import.meta.dirname, env: { ...process.env, CORVO_SERVER: server.url }, timeout: 100_000 };
   return { folder, node: (...args: string[]) => run(process.execPath, args, options) };
 }

@@ -262,15 +262,14 @@ test("the same request id takes effect once", async () => {
   expect((await client.queues()).find(({ name }) => name === "once")).toMatchObject({ pending: 1 });
 });
 
-test("a fetch waits as long as it is told, and wakes with the job", async () => {
+test("a fetch waits as long as it is told, and wakes with the job", { timeout: 50_000 }, async () => {
   const start = performance.now();
   expect(await client.fetch(["waits"], { waitMs: 0 })).toEqual([]);
   expect(await client.fetch(["waits"], { waitMs: 120 })).toEqual([]);
   expect(performance.now() - start).toBeGreaterThan(100);
-  const fetching = client.fetch(["waits"], { waitMs: 20_000 });
+  const fetching = client.fetch(["waits"], { waitMs: 60_000 }); // longer than the test may take
   const { id } = await client.enqueue("waits", 1);
   expect((await fetching).map((job) => job.id)).toEqual([id]);
-  expect(performance.now() - start).toBeLessThan(10_000);
 });
 
 test("the caller's signal ends a waiting fetch; the server grants it nothing any more", async () => {

@@ -1,20 +1,20 @@
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { type CorvoClient, CorvoError, connect } from "./index.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
-import { TestServer } from "./testing/server.js";
 import { connectWeb } from "./web.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   client = connect({ url: `${server.url}/` });
 });
 afterAll(async () => {
   client.close();
-  await server.end();
+  await server.stop();
 });
 const refused = (call: Promise<unknown>): Promise<CorvoError> =>
   call.then(
@@ -28,7 +28,7 @@ async function throughProxy(queue: string): Promise<{
   losing: <T>(call: () => Promise<T>, type: string) => Promise<T>;
   end: () => Promise<void>;
 }> {
-  const proxy = await CuttingProxy.start(server.address);
+  const proxy = await CuttingProxy.start({ host: "127.0.0.1", port: server.port });
   const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
   const seen = client.subscribe({ queues: [queue], types: ["enqueued", "started", "completed"] });
   await through.serverInfo();

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { connect } from "./index.js";
-import { TestServer } from "./testing/server.js";
 
 test("events as a list, webhooks and explain, as a program sees them", async () => {
-  const server = await TestServer.start();
+  const server = await serveInRealTime();
   const client = connect({ url: server.url });
   const { id } = await client.enqueue("mail", { n: 1 });
   const why = await client.explain(id);
@@ -56,5 +56,5 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
   expect(await client.webhooks.list()).toEqual([]);
   await expect(client.webhooks.test("none")).rejects.toMatchObject({ reason: "NOT_FOUND" });
   client.close();
-  await server.end();
+  await server.stop();
 });

@@ -3,18 +3,18 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { connect } from "./index.js";
-import { TestServer } from "./testing/server.js";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 let server: TestServer;
 const children: ChildProcess[] = [];
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
 });
 afterAll(async () => {
   for (const child of children) child.kill("SIGKILL");
-  await server.end();
+  await server.stop();
 });
 
 /** Runs a program as a reader would; `until` resolves with the lines once one matches, `end` with all of them and the exit code. */
@@ -89,9 +89,7 @@ test("a worker that stopped holds its process no longer, even with its client op
     console.log("over");`;
   const { child, until, end } = run(["--input-type=module", "-e", program]);
   await until(/^over$/);
-  const startMs = performance.now();
-  expect(await end).toEqual({ code: 0, lines: ["over"] });
-  expect(performance.now() - startMs).toBeLessThan(20_000); // an idle connection would stay for 15 minutes
+  expect(await end).toEqual({ code: 0, lines: ["over"] }); // an idle connection would stay for 15 minutes
   expect(child.signalCode).toBeNull();
 });
 

@@ -17,4 +17,4 @@ test("a worker does its jobs and stops while fake timers stand still", async () 
   expect([await client.call("q", 1), await client.call("q", 2)]).toEqual([1, 2]);
   worker.stop();
   await running;
-}, 30_000);
+}, 50_000);

@@ -1,9 +1,15 @@
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { type CorvoClient, CorvoError, connect, Worker } from "./index.js";
 import { TestServer } from "./testing/server.js";
 
+let server: TestServer;
+beforeAll(async () => {
+  server = await TestServer.start();
+});
+afterAll(() => server.end());
+
 test("finished: the result of a job that ends while one waits, of one that has ended, and what became of one that failed", async () => {
-  const server = await TestServer.start();
   const client = connect({ url: server.url });
   const worker = new Worker(client, { signals: false });
   worker.handle<{ n: number }, { twice: number }>("double", ({ n }) => {
@@ -32,11 +38,9 @@ test("finished: the result of a job that ends while one waits, of one that has e
   stop.abort();
   await given;
   client.close();
-  await server.end();
 });
 
 test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s takes the job away", async (take) => {
-  const server = await TestServer.start();
   const client = connect({ url: server.url });
   const { id } = await client.enqueue("taken", {});
   const following = vi.spyOn(client, "subscribe");
@@ -45,24 +49,21 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
   await client[take]("taken");
   await gone;
   client.close();
-  await server.end();
 });
 
 describe("the stream that waiters share", () => {
   /** `other` is a second client. `streams`: the signals of the client's subscriptions. `reads`: of jobs, answered. */
   async function started(timeoutMs?: number) {
-    const server = await TestServer.start();
     const [client, other] = [connect({ url: server.url, timeoutMs }), connect({ url: server.url })];
     onTestFinished(() => {
       client.close();
       other.close();
-      return server.end();
     });
     const subscribe = vi.spyOn(client, "subscribe");
     const job = vi.spyOn(client, "job");
     const streams = () => subscribe.mock.calls.map(([filter]) => filter?.signal);
     const reads = () => job.mock.settledResults.filter(({ type }) => type === "fulfilled").length;
-    return { server, client, other, streams, reads };
+    return { client, other, streams, reads };
   }
   const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 60_000, interval: 5 });
   /** From now on, only events wake a waiter. */
@@ -82,10 +83,11 @@ describe("the stream that waiters share", () => {
     });
   }
 
-  test("is one for more calls than a connection has streams, and ends after the last", async () => {
+  test("is one for any number of calls, and ends after the last", async () => {
     const { client, streams, reads } = await started(120_000); // on a busy machine, the last call waits for long
     withoutTimers();
-    const numbers = Array.from({ length: 2_100 }, (_, n) => n);
+    // In a proof, there are more calls than a connection has streams.
+    const numbers = Array.from({ length: scaled(50, 2_100) }, (_, n) => n);
     const calls = Promise.all(numbers.map((n) => client.call("q", n)));
     await until(() => reads() >= numbers.length);
     echo(client);
@@ -119,7 +121,7 @@ describe("the stream that waiters share", () => {
   });
 
   test("outlasts the waiter that opened it, and a restart of the server", async () => {
-    const { server, client, other, streams, reads } = await started();
+    const { client, other, streams, reads } = await started();
     withoutTimers();
     const { id } = await client.enqueue("q", 1);
     const stop = new AbortController();

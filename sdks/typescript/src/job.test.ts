@@ -1,17 +1,17 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { connect, defineJob } from "./index.js";
 import type { StandardSchema } from "./schema.js";
-import { TestServer } from "./testing/server.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   client = connect({ url: server.url });
 });
 afterAll(async () => {
   client.close();
-  await server.end();
+  await server.stop();
 });
 
 /** What Zod's `z.object({ due: z.coerce.date() })` does. */

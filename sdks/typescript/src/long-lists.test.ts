@@ -1,18 +1,19 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
+import { scaled } from "../../../tools/scale.js";
 import { type CorvoError, connect } from "./index.js";
 import { jobMessages } from "./message-size.js";
 import { enqueueRequest } from "./requests.js";
-import { TestServer } from "./testing/server.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
 beforeAll(async () => {
-  server = await TestServer.start();
+  server = await serveInRealTime();
   client = connect({ url: server.url });
 });
 afterAll(async () => {
   client.close();
-  await server.end();
+  await server.stop();
 });
 
 const jobs = (queue: string, count: number, payload: unknown) =>
@@ -24,11 +25,12 @@ const refused = (call: Promise<unknown>): Promise<CorvoError> =>
   );
 const queueNamed = async (name: string) => (await client.queues()).find((queue) => queue.name === name);
 
-test("300 jobs of 100 kB take two requests", async () => {
-  const added = await client.enqueueMany(jobs("large", 300, "x".repeat(100_000)));
-  expect(new Set(added.map(({ id }) => id)).size).toBe(300);
-  expect(await queueNamed("large")).toMatchObject({ pending: 300 });
-  expect(await client.jobs(added.map(({ id }) => id))).toHaveLength(300);
+test("a list of more than 16 MiB takes two requests", async () => {
+  const count = scaled(170, 300);
+  const added = await client.enqueueMany(jobs("large", count, "x".repeat(100_000)));
+  expect(new Set(added.map(({ id }) => id)).size).toBe(count);
+  expect(await queueNamed("large")).toMatchObject({ pending: count });
+  expect(await client.jobs(added.map(({ id }) => id))).toHaveLength(count);
 });
 
 test("a job that is too large is refused before anything is sent", async () => {

@@ -32,17 +32,19 @@ function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   return { worker: new Worker(client, { signals: false, onEvent: events.onEvent, ...options }), events };
 }
 
+let queues = 0;
+
 /** Runs one job for each ending, and gives the jobs as they are then. */
 async function jobsAfter(endings: (() => unknown)[], options: HandlerOptions = {}) {
   const { worker } = make();
-  const queue = `outcome.${Math.random()}`;
+  const queue = `outcome.${++queues}`;
   worker.handle(queue, (n) => endings[n as number](), options);
   const added = await client.enqueueMany(
     endings.map((_, n) => ({ job: queue, payload: n, options: { backoffBaseMs: 3_600_000 } })),
   );
   const jobs = () => client.jobs(added.map(({ id }) => id));
   const busy = async () => (await jobs()).filter(({ state }) => state === "active" || state === "pending").length;
-  await during(worker, () => expect.poll(busy, { timeout: 20_000 }).toBe(0));
+  await during(worker, () => expect.poll(busy).toBe(0));
   return jobs();
 }
 
@@ -201,7 +203,7 @@ test("a handler that blocks the event loop keeps its lease and is reported", asy
   });
   await during(worker, async () => {
     await client.call("blocks", 0); // the thread for heartbeats starts with the first job
-    await expect.poll(async () => (await client.workers()).length, { timeout: 20_000 }).toBeGreaterThan(0);
+    await expect.poll(async () => (await client.workers()).length).toBeGreaterThan(0);
     const { id } = await client.enqueue("blocks", 4_500, { maxAttempts: 1 });
     await events.until("acked", 2);
     expect(await client.job(id)).toMatchObject({ state: "completed", result: "computed" });

@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { defineJob } from "./job.js";
 import { connect } from "./node.js";
 import { enqueueRequest, jsonText, newRequestId } from "./requests.js";
@@ -54,6 +54,7 @@ test("what no server could take is refused here, by name", () => {
 
 test("request ids are random, also where randomUUID is missing", () => {
   expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f-]{36}$/);
+  onTestFinished(() => void vi.unstubAllGlobals());
   vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
   expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f]{32}$/);
   expect(newRequestId()).not.toBe(newRequestId());

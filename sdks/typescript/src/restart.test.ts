@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { connect, Worker } from "./index.js";
 import { Events } from "./testing/events.js";
 import { TestServer } from "./testing/server.js";
@@ -9,8 +10,8 @@ beforeAll(async () => {
 });
 afterAll(() => server.end());
 
-const jobs = 2_000;
-const kills = 2;
+const jobs = scaled(400, 4_000);
+const kills = scaled(1, 6);
 
 test("workers ride over kill -9 of their server: every job is completed, none is accepted twice", async () => {
   const options = { url: server.url, backoff: { baseMs: 20, capMs: 200 }, tries: 1_000 };
@@ -70,7 +71,7 @@ test("workers ride over kill -9 of their server: every job is completed, none is
     expect(
       found.filter(({ state, payload, result }) => state !== "completed" || (result as { n: unknown }).n !== payload),
     ).toEqual([]);
-    expect(found).toHaveLength(1_000);
+    expect(found).toHaveLength(Math.min(1_000, jobs - at));
   }
   expect(events.of("connection_lost").length).toBeGreaterThan(0);
   for (const own of clients) own.close();

@@ -77,7 +77,7 @@ test("a pause leaves nothing behind", async () => {
   controller.abort();
   await paused;
   await pause(1e6, AbortSignal.abort());
-  await expect.poll(timers, { timeout: 20_000 }).toBeLessThanOrEqual(before); // the test runner has its own
+  await expect.poll(timers).toBeLessThanOrEqual(before); // the test runner has its own
 });
 
 test("durations out of range are named", () => {

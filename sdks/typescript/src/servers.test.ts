@@ -4,12 +4,12 @@ import { type AddressInfo, createServer } from "node:net";
 import { Code, ConnectError, createRouterTransport, type Transport } from "@connectrpc/connect";
 import { AckOutcome, type LifecycleStreamRequest, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { CorvoClient } from "./client.js";
 import { connect, Worker } from "./index.js";
 import { Servers } from "./servers.js";
 import { during, Events } from "./testing/events.js";
 import { never } from "./testing/fake-server.js";
-import { TestServer } from "./testing/server.js";
 
 /** Three servers in memory. Any takes any call; streams are for the leader. */
 class FakeCluster {
@@ -77,7 +77,7 @@ class FakeCluster {
 test("a 404 of a proxy, for example while its routes change, is an outage: the next server is asked", async () => {
   const proxy = createHttp2Server().on("stream", (stream) => stream.respond({ ":status": 404 }, { endStream: true }));
   await once(proxy.listen(0, "127.0.0.1"), "listening");
-  const server = await TestServer.start();
+  const server = await serveInRealTime();
   const client = connect({ url: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, server.url] });
   try {
     const events = new Events();
@@ -89,7 +89,7 @@ test("a 404 of a proxy, for example while its routes change, is an outage: the n
   } finally {
     client.close();
     proxy.close();
-    await server.end();
+    await server.stop();
   }
 });
 
@@ -144,13 +144,13 @@ test.each(["https://a", "HTTPS://a"])("credentials do not go from %s to a server
 test("a server that never completes its connection is left for the next", async () => {
   const silent = createServer().listen(0, "127.0.0.1"); // accepts, but says nothing in the TLS handshake
   await once(silent, "listening");
-  const server = await TestServer.start();
+  const server = await serveInRealTime();
   const client = connect({ url: [`https://127.0.0.1:${(silent.address() as AddressInfo).port}`, server.url] });
   try {
     expect(await client.enqueue("q", 1)).toMatchObject({ status: "pending" });
   } finally {
     client.close();
     silent.close();
-    await server.end();
+    await server.stop();
   }
 });

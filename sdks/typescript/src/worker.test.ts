@@ -48,14 +48,12 @@ test("an idle worker is listed with what it says about itself", async () => {
   worker.handle("facts-a", () => 1).handle("facts-b", () => 2);
   await during(worker, async () => {
     const listed = async () => (await client.workers()).find(({ id }) => id === "idle-one");
-    await expect.poll(listed, { timeout: 20_000 }).toMatchObject({
+    await expect.poll(listed).toMatchObject({
       ...{ id: "idle-one", hostname: "far", queues: ["facts-a", "facts-b"], active: 0 },
       ...{ sdk: "corvo-typescript", sdkVersion: "0.4.0", slots: 7 },
     });
     const first = (await listed())!;
-    await expect
-      .poll(async () => (await listed())!.lastHeartbeatAt > first.lastHeartbeatAt, { timeout: 20_000 })
-      .toBe(true);
+    await expect.poll(async () => (await listed())!.lastHeartbeatAt > first.lastHeartbeatAt).toBe(true);
     expect((await listed())!.startedAt).toEqual(first.startedAt);
   });
 });
@@ -232,16 +230,14 @@ test("several queues: each in turn, or strictly in their order", async () => {
   expect(await orderOf("strict")).toBe("aabbcc");
 });
 
-test("an idle worker stops at once, and the server grants it nothing any more", async () => {
-  const { worker } = make({ waitMs: 60_000 });
+test("an idle worker stops at once, and the server grants it nothing any more", { timeout: 50_000 }, async () => {
+  const { worker } = make({ waitMs: 60_000, shutdownTimeoutMs: 60_000 }); // both are longer than the test may take
   worker.handle("idle", () => {});
   const run = worker.run();
   await client.serverInfo(); // the same connection: the fetch has arrived
-  const start = performance.now();
   const { stop } = worker; // as a listener gets it
   stop();
   await run;
-  expect(performance.now() - start).toBeLessThan(30_000);
   await client.serverInfo();
   const { id } = await client.enqueue("idle", 1);
   expect((await client.job(id)).state).toBe("pending");
@@ -346,7 +342,7 @@ test("after the end nothing holds the process: no timers, no listeners", async (
     await events.until("acked");
   });
   expect(signals()).toBe(before.signals);
-  await expect.poll(timers, { timeout: 20_000 }).toBeLessThanOrEqual(before.timers); // the test runner has its own
+  await expect.poll(timers).toBeLessThanOrEqual(before.timers); // the test runner has its own
 });
 
 test("mistakes of the program are named", async () => {

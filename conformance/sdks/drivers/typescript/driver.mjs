@@ -1,10 +1,17 @@
-/** The TypeScript SDK as it was built: `npm run build`. */
+import { renameSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { buildSync } from "esbuild";
+
+const program = fileURLToPath(new URL("../../../../node_modules/.cache/corvo-sdks/driver.mjs", import.meta.url));
+
+/** Compiles the driver so that Node 20 can run it too. It imports the SDK as `npm run build` has bundled it. */
 export async function prepare(patch) {
+  const outfile = `${program}.${process.pid}`;
+  const entryPoints = [fileURLToPath(new URL("main.ts", import.meta.url))];
+  buildSync({ entryPoints, outfile, bundle: true, packages: "external", format: "esm", target: "node20" });
+  renameSync(outfile, program); // so that no other test runs a partly written file
   const hook = patch ? ["--import", registration(patch)] : [];
-  return {
-    command: process.execPath,
-    args: ["--import", "tsx", ...hook, "conformance/sdks/drivers/typescript/main.ts"],
-  };
+  return { command: process.execPath, args: [...hook, program] };
 }
 
 /** A module that registers `load-patched.mjs`. */

@@ -1,5 +1,5 @@
-import { createInterface } from "node:readline";
 import { CorvoError } from "@corvo/sdk";
+import { onLines } from "../../lines.js";
 import { type Args, clientVerbs, UnsupportedVerb } from "./client-verbs.js";
 import { workerVerbs } from "./worker-verbs.js";
 
@@ -34,7 +34,6 @@ export function described(thrown: unknown): object {
   return { reason: "CRASH", message: stack ?? String(thrown) };
 }
 
-createInterface({ input: process.stdin })
-  .on("line", (line) => void answer(line))
-  .on("close", () => process.exit());
+onLines(process.stdin, (line) => void answer(line));
+process.stdin.on("end", () => process.exit());
 say({ event: "ready", language: "typescript", protocol: 1 });

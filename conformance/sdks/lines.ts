@@ -1,0 +1,9 @@
+/** Calls `receive` for each line of a stream. `node:readline` would also split at U+2028 and U+2029, which JSON strings may contain. */
+export function onLines(stream: NodeJS.ReadableStream, receive: (line: string) => void): void {
+  let unfinished = "";
+  stream.setEncoding("utf8").on("data", (text: string) => {
+    const lines = (unfinished + text).split("\n");
+    unfinished = lines.pop()!;
+    for (const line of lines) receive(line);
+  });
+}

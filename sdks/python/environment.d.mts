@@ -1,0 +1,5 @@
+export const here: string;
+export const folder: string;
+export const wheels: string;
+export function prepare(): Promise<string>;
+export function environment(): NodeJS.ProcessEnv;

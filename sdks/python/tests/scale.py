@@ -1,0 +1,10 @@
+"""The sizes of tests, as in `tools/scale.ts`."""
+
+from __future__ import annotations
+
+import os
+
+
+def scaled(in_test: int, in_proof: int) -> int:
+    """Chooses between the value for `npm test` and the value for `npm run prove`."""
+    return in_proof if int(os.environ.get("CORVO_PROVE_SECONDS") or 0) else in_test
