@@ -20,7 +20,6 @@ const timeoutMs = 120_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
 export default defineConfig({
   test: {
     setupFiles: ["server/test/clean-up-after.ts"],
-    env: goTestEnvironment,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     expect: { poll: { timeout: 60_000 } },
@@ -28,7 +27,10 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ["--enable-source-maps", "--import", new URL("tools/typescript-loader.mjs", import.meta.url).href],
     // The servers and commands that tests start reuse compiled code, which saves a fifth of each start.
-    env: { NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)) },
+    env: {
+      ...goTestEnvironment,
+      NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)),
+    },
     maxWorkers: 2,
     projects: [
       { extends: true, test: { name: "isolated", include: testFiles(".isolated"), exclude: excluded } },
