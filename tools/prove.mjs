@@ -91,7 +91,8 @@ const findPart = (file) => Object.keys(parts).find((name) => parts[name].files.t
 
 /** Divides a part's time among those of its files that repeat a check until their time is up. */
 function secondsPerFile(files, seconds) {
-  const timed = files.filter((file) => /\b(seeds\(|proofSeconds\b)/.test(readFileSync(join(root, file), "utf8")));
+  const repeats = /\b(seeds\(|forEachSeed\(.*, 1, |proofSeconds\b)/;
+  const timed = files.filter((file) => repeats.test(readFileSync(join(root, file), "utf8")));
   return Math.ceil(seconds / Math.max(1, Math.ceil(timed.length / workers)));
 }
 
