@@ -13,7 +13,7 @@ export interface Facts {
   /** Expected value of `hasUnknown`. */
   odd: boolean;
   /**
-   * A message field or map value occurs more than once: protobuf-es merges or replaces, the fast codec returns the last
+   * A message field or map value occurs more than once: protobuf-es merges them, the fast codec returns the last
    * one.
    */
   merged: boolean;
@@ -86,10 +86,10 @@ function walkEntry(value: DescMessage, reader: BinaryReader, end: number, facts:
   while (reader.pos < end) {
     const [no, wireType] = reader.tag();
     if (no > 2 || seen.has(no) || wireType !== WireType.LengthDelimited) facts.odd = true;
-    if (no > 2) continue;
     if (no === 2 && seen.has(no)) facts.merged = true;
     seen.add(no);
     if (no === 1) reader.bytes();
+    else if (no > 2) reader.skip(wireType, no, 100 - depth);
     else {
       const valueEnd = reader.uint32() + reader.pos;
       walk(value, reader, valueEnd, facts, depth + 1);

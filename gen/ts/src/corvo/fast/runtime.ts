@@ -16,7 +16,7 @@
  * - `hasUnknown`: the bytes contain an unknown field, a wrong wire type, or a singular field (or a map entry's key or value)
  *   more than once. This is rare. To store such bytes, or to merge fields like protobuf, decode them with protobuf-es.
  *
- * `read` throws WireError where protobuf-es 2.13.0 throws, with these differences: a nested message or packed list that
+ * `read` throws WireError where protobuf-es throws, with these differences: a nested message or packed list that
  * exceeds its own end is rejected here; the caller validates UTF-8; nested messages are validated when they are read.
  *
  * Writing. Fields are appended to a growing `Writer`: `putText(w, XTag.foo, "…")`, `putBytes`, `putRange`, `putInt32`,
@@ -176,7 +176,7 @@ export abstract class Reader {
       const no = tag >>> 3;
       if (no === 0 || (tag & 7) > 5) throw new WireError(this.pos, `illegal tag: field ${no} wire type ${tag & 7}`);
       if (no > 2) {
-        this.hasUnknown = true; // like protobuf-es, which does not skip it either
+        this.unknown(tag, this.pos);
         continue;
       }
       if ((tag & 7) !== 2) this.hasUnknown = true;
