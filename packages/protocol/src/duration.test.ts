@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { checkProperty } from "../test/property.js";
 import { formatDuration, parseDuration } from "./duration.js";
 
 // The grammar of spec/jobs.md §0; values as Go's time.ParseDuration gives them, rounded up to milliseconds.
@@ -61,6 +62,8 @@ test.each<[number, string]>([
   [-5000, "-5s"],
 ])("%d ms is written %s", (ms, text) => expect(formatDuration(ms)).toBe(text));
 
-test("what is written is read back", () => {
-  fc.assert(fc.property(fc.integer({ min: -9e12, max: 9e12 }), (ms) => parseDuration(formatDuration(ms)) === ms));
+test("what is written is read back", async () => {
+  await checkProperty(
+    fc.property(fc.integer({ min: -9e12, max: 9e12 }), (ms) => parseDuration(formatDuration(ms)) === ms),
+  );
 });

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { checkProperty } from "../test/property.js";
 import { formatJobId, isJobTime, JobIdReader, jobIdBytes, parseJobId, putJobId } from "./ids.js";
 
 const times = fc.integer({ min: 0, max: 18_446_744_073_709 });
@@ -13,8 +14,8 @@ describe("job ids", () => {
     expect(formatJobId(18_446_744_073_709, 2 ** 40 - 1)).toBe("job_fffffffffff79540ffffffffff");
   });
 
-  test("are the nanoseconds and the low 40 bits of the sequence, whatever these are", () => {
-    fc.assert(
+  test("are the nanoseconds and the low 40 bits of the sequence, whatever these are", async () => {
+    await checkProperty(
       fc.property(times, sequences, (ms, seq) => {
         const id = formatJobId(ms, seq);
         expect(id).toBe(
@@ -35,8 +36,8 @@ describe("job ids", () => {
     expect([reader.createdMs, reader.seq40]).toEqual([1_700_000_000_000, 77]);
   });
 
-  test("sort like their creation", () => {
-    fc.assert(
+  test("sort like their creation", async () => {
+    await checkProperty(
       fc.property(times, times, (a, b) => {
         expect(formatJobId(a, 1) < formatJobId(b, 1)).toBe(a < b);
       }),

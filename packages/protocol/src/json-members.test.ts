@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { checkProperty } from "../test/property.js";
 import { isBlank, isNamed } from "./json-members.js";
 
 const written = [
@@ -20,13 +21,13 @@ const written = [
 ];
 const name = fc.array(fc.constantFrom(...written), { maxLength: 2 }).map((parts) => parts.join(""));
 
-it("compares names as JSON.parse reads them", () => {
+it("compares names as JSON.parse reads them", async () => {
   const holds = (one: string, other: string): boolean => {
     const [read, wanted] = [one, other].map((text) => JSON.parse(`"${text}"`) as string);
     const buf = Buffer.from(`"${one}"`);
     return isNamed(buf, 1, buf.length - 1, read) && isNamed(buf, 1, buf.length - 1, wanted) === (read === wanted);
   };
-  fc.assert(fc.property(name, name, holds), { numRuns: 3000 });
+  await checkProperty(fc.property(name, name, holds), 3000);
 });
 
 it("does not take NUL for white space", () => {

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { checkProperty } from "../test/property.js";
 import { checkJson, jsonFaultText, scanJsonValue } from "./json.js";
 import { type ByteRange, eachJsonMember, isBlank, isJsonObject, jsonMember } from "./json-members.js";
 import { limits } from "./limits.js";
@@ -94,19 +95,19 @@ describe("checkJson", () => {
     expect(verdict(Uint8Array.of(0x22, 0xc0, 0x80, 0x22))).toBe("expected UTF-8 at byte 1"); // longer than necessary
   });
 
-  test("says what JSON.parse says about any JSON, and about JSON with a character changed", () => {
+  test("says what JSON.parse says about any JSON, and about JSON with a character changed", async () => {
     const near = fc.tuple(
       fc.json(),
       fc.nat(),
       fc.constantFrom("", "{", "}", "[", "]", ",", ":", '"', "\\", "0", "-", ".", "e", " ", "\n", "\u0001", "ü", "t"),
     );
-    fc.assert(
+    await checkProperty(
       fc.property(near, ([json, at, put]) => {
         expect(verdict(json)).toBe("ok");
         const changed = json.slice(0, at % (json.length + 1)) + put + json.slice((at % (json.length + 1)) + 1);
         expect(verdict(changed) === "ok", JSON.stringify(changed)).toBe(parses(changed));
       }),
-      { numRuns: 2000 },
+      2000,
     );
   });
 });
@@ -130,8 +131,8 @@ describe("members", () => {
     expect(member(" { } ", "a")).toBeUndefined();
   });
 
-  test("every object gives the members that JSON.parse gives", () => {
-    fc.assert(
+  test("every object gives the members that JSON.parse gives", async () => {
+    await checkProperty(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), fc.constantFrom(0, 1, 2), (object, indent) => {
         const bytes = bytesOf(JSON.stringify(object, null, indent));
         const seen: [string, unknown][] = [];
@@ -141,7 +142,7 @@ describe("members", () => {
         });
         expect(seen).toEqual(Object.entries(JSON.parse(JSON.stringify(object))));
       }),
-      { numRuns: 500 },
+      500,
     );
   });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { checkProperty } from "../test/property.js";
 import { readGlob } from "./glob.js";
 import { queueScopeFault, readQueueScope, scopeWithin } from "./queue-scope.js";
 
@@ -13,12 +14,12 @@ function matches(pattern: string, text: string): boolean {
 const pattern = fc.string({ unit: fc.constantFrom("a", "b", ".", "*"), maxLength: 8 });
 const name = fc.string({ unit: fc.constantFrom("a", "b", "."), maxLength: 10 });
 
-it("`*` stands for any text, everything else for itself", () => {
-  fc.assert(fc.property(pattern, name, (one, text) => readGlob(one)(text) === matches(one, text)));
+it("`*` stands for any text, everything else for itself", async () => {
+  await checkProperty(fc.property(pattern, name, (one, text) => readGlob(one)(text) === matches(one, text)));
 });
 
-it("a scope is within another only if its queues are", () => {
-  fc.assert(
+it("a scope is within another only if its queues are", async () => {
+  await checkProperty(
     fc.property(pattern, pattern, name, (inner, outer, text) => {
       if (outer !== "" && inner !== "" && scopeWithin(inner, outer) && matches(inner, text))
         expect(matches(outer, text)).toBe(true);
@@ -26,16 +27,9 @@ it("a scope is within another only if its queues are", () => {
   );
 });
 
-it("more stars do not make a match slower", () => {
-  const text = "a".repeat(255);
-  const cost = (stars: number): number => {
-    const match = readGlob(`${"*a".repeat(stars)}*b`);
-    const startMs = performance.now();
-    for (let i = 0; i < 2000; i++) match(text);
-    return performance.now() - startMs;
-  };
-  cost(100);
-  expect(cost(100)).toBeLessThan(1000); // with backtracking, it would not end
+// A match that backtracks would not end within the lifetime of the machine.
+it("a pattern with many stars is matched without backtracking", () => {
+  expect(readGlob(`${"*a".repeat(100)}*b`)("a".repeat(255))).toBe(false);
 });
 
 it("limits the work of matching a scope", () => {

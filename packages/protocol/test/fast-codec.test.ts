@@ -5,17 +5,17 @@ import { MessageOptionsSchema } from "@bufbuild/protobuf/wkt";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { message as messageRules } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { describe, expect, test } from "vitest";
+import { proving, requestedSeed } from "../../../tools/scale.js";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { esDecode, fastDecode } from "./fast-codec/decode.js";
 import { fastMessages, files } from "./fast-codec/messages.js";
 import { factsOf } from "./fast-codec/oracle.js";
-import { Dice, seedOf } from "./fast-codec/random.js";
+import { Dice } from "./fast-codec/random.js";
 import { delimited, init, mutated, soup, tag, varint } from "./fast-codec/soup.js";
 
 const messages = [...fastMessages.values()];
-const seed = seedOf();
-const again = `run it again: CORVO_SEED=${seed} npx vitest run packages/protocol/test/fast-codec.test.ts`;
-/** Cases of each kind, over all messages: about ten seconds in total. */
-const rounds = Number(process.env.CORVO_ROUNDS ?? 40_000);
+/** Number of random inputs for each seed, spread over all messages. */
+const rounds = 10_000;
 
 function attempt<T>(run: () => T): { value?: T; error?: unknown } {
   try {
@@ -32,7 +32,7 @@ function compare(desc: DescMessage, list: readonly number[]): void {
   const bytes = Uint8Array.from(list);
   const es = attempt(() => esDecode(desc, bytes));
   const fast = attempt(() => fastDecode(desc, bytes));
-  const story = () => `${desc.typeName} ${Buffer.from(bytes).toString("hex")}\n${again}`;
+  const story = () => `${desc.typeName} ${Buffer.from(bytes).toString("hex")}`;
   if (fast.value === undefined && es.value === undefined) {
     tally.neither++;
     return;
@@ -77,7 +77,7 @@ function sorted(value: unknown): unknown {
   );
 }
 
-describe(`fast codec and protobuf-es, ${messages.length} messages, ${again}`, () => {
+describe(`fast codec and protobuf-es, ${messages.length} messages`, () => {
   test("there is code for every message that asked for it", () => {
     const asking = files
       .flatMap((file) => file.messages)
@@ -96,17 +96,10 @@ describe(`fast codec and protobuf-es, ${messages.length} messages, ${again}`, ()
       [...Array(10).fill(128), 0],
       [0, 0, 0, 0, 0, 0, 240, 63],
     ];
-    for (const { desc } of messages) {
+    // One generator writes all readers, so `npm test` takes a quarter of them.
+    for (const { desc } of messages.filter((_, i) => proving || i % 4 === 0)) {
       const numbers = new Set([
-        0,
-        1,
-        2,
-        15,
-        16,
-        117,
-        2047,
-        2048,
-        536870911,
+        ...[0, 1, 2, 15, 16, 117, 2047, 2048, 536870911],
         ...desc.fields.flatMap((field) => [field.number, field.number + 1]),
       ]);
       for (const no of numbers)
@@ -125,6 +118,14 @@ describe(`fast codec and protobuf-es, ${messages.length} messages, ${again}`, ()
     }
   });
 
+  test("an unknown field in a map entry is skipped, also if its content looks like a key", () => {
+    const key = (name: string) => [...tag(1, 2), ...delimited([...Buffer.from(name)])];
+    const entry = [...key("a"), ...tag(3, 2), ...delimited(key("b"))];
+    const maps = messages.flatMap(({ desc }) => desc.fields.filter(({ fieldKind }) => fieldKind === "map"));
+    expect(maps).not.toEqual([]);
+    for (const { parent, number } of maps) compare(parent, [...tag(number, 2), ...delimited(entry)]);
+  });
+
   test("groups as deep as they may be, and one deeper", () => {
     for (const { desc } of messages) {
       for (const depth of [1, 97, 98, 99, 100, 101]) {
@@ -140,39 +141,44 @@ describe(`fast codec and protobuf-es, ${messages.length} messages, ${again}`, ()
     }
   });
 
-  test("random soups and their mutations", () => {
-    const dice = new Dice(seed);
-    for (let i = 0; i < rounds; i++) {
-      const { desc } = messages[i % messages.length];
-      const bytes = soup(dice, desc);
-      compare(desc, bytes);
-      if (bytes.length > 0) compare(desc, mutated(dice, bytes));
-    }
-    console.log(`fast codec: ${JSON.stringify(tally)}; ${again}`);
+  test("random soups and their mutations", async () => {
+    // Seed 1 found that an unknown field in a map entry was not skipped.
+    await forEachSeed([1, 2, 3], 0.5, (seed) => {
+      const dice = new Dice(seed);
+      for (let i = 0; i < rounds; i++) {
+        const { desc } = messages[i % messages.length];
+        const bytes = soup(dice, desc);
+        compare(desc, bytes);
+        if (bytes.length > 0) compare(desc, mutated(dice, bytes));
+      }
+    });
+    if (requestedSeed !== undefined) return;
     // The generator is useless if nearly all or none of its messages are rejected.
-    if (rounds >= 10_000) for (const count of Object.values(tally)) expect(count).toBeGreaterThan(100);
+    for (const count of Object.values(tally)) expect(count).toBeGreaterThan(100);
   });
 
-  test("random values: the same bytes as protobuf-es, and back", () => {
-    const dice = new Dice(seed + 1);
-    const w = new Writer(16);
-    for (let i = 0; i < rounds / 10; i++) {
-      const { desc, encode } = messages[i % messages.length];
-      const values = init(dice, desc);
-      w.reset();
-      const prefix = dice.below(3);
-      w.ensure(prefix);
-      w.pos = prefix;
-      encode(w, values);
-      const bytes = w.copy(prefix);
-      const expected = toBinary(desc, create(desc, values));
-      if (Buffer.compare(bytes, expected) !== 0)
-        throw new Error(
-          `${desc.typeName}: ${Buffer.from(bytes).toString("hex")} is not ${Buffer.from(expected).toString("hex")}\n${again}`,
-        );
-      const decoded = fastDecode(desc, bytes);
-      if (decoded.hasUnknown) throw new Error(`${desc.typeName}: hasUnknown after encoding\n${again}`);
-      expect(sorted(decoded.plain), again).toEqual(sorted(esDecode(desc, bytes)));
-    }
+  test("random values: the same bytes as protobuf-es, and back", async () => {
+    await forEachSeed([2], 0.25, (seed) => {
+      const dice = new Dice(seed);
+      const w = new Writer(16);
+      for (let i = 0; i < rounds / 10; i++) {
+        const { desc, encode } = messages[i % messages.length];
+        const values = init(dice, desc);
+        w.reset();
+        const prefix = dice.below(3);
+        w.ensure(prefix);
+        w.pos = prefix;
+        encode(w, values);
+        const bytes = w.copy(prefix);
+        const expected = toBinary(desc, create(desc, values));
+        if (Buffer.compare(bytes, expected) !== 0)
+          throw new Error(
+            `${desc.typeName}: ${Buffer.from(bytes).toString("hex")} is not ${Buffer.from(expected).toString("hex")}`,
+          );
+        const decoded = fastDecode(desc, bytes);
+        if (decoded.hasUnknown) throw new Error(`${desc.typeName}: hasUnknown after encoding`);
+        expect(sorted(decoded.plain)).toEqual(sorted(esDecode(desc, bytes)));
+      }
+    });
   });
 });

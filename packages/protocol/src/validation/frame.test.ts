@@ -2,6 +2,7 @@ import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/p
 import { EnqueueBatchRequestSchema, LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { checkProperty } from "../../test/property.js";
 import { formatJobId } from "../ids.js";
 import { isRefusal } from "../refusal.js";
 import { validateAckBatch } from "./ack.js";
@@ -149,7 +150,7 @@ describe("frames", () => {
     );
   });
 
-  test("an item is judged like a request of its own, and what is left passes", () => {
+  test("an item is judged like a request of its own, and what is left passes", async () => {
     const text = fc.constantFrom("", "a", "{}", "{", " ", "1", "\ufeff", "\ufeff1", "é");
     const ack = fc.record({ jobId: text, resultJson: text });
     const job = fc.record({
@@ -158,7 +159,7 @@ describe("frames", () => {
       tagsJson: text,
       expireAfter: fc.constantFrom("", "5s", "5"),
     });
-    fc.assert(
+    await checkProperty(
       fc.property(
         fc.record({
           acks: fc.array(ack),
@@ -185,7 +186,7 @@ describe("frames", () => {
           expect(say(left)).toMatchObject({ same: true, ...good });
         },
       ),
-      { numRuns: 500 },
+      500,
     );
   });
 });

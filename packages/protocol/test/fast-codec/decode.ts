@@ -93,9 +93,7 @@ function fastField(
   const text = (start: number, end: number, utf8: boolean) => {
     const range = bytes.subarray(start, end);
     if (utf8 && !isUtf8(range)) throw new Error(`${name} is not UTF-8`);
-    // protobuf-es removes it, the fast codec keeps all bytes
-    const bom = utf8 && range[0] === 0xef && range[1] === 0xbb && range[2] === 0xbf;
-    return hex(bom ? range.subarray(3) : range);
+    return hex(range);
   };
   if (field.fieldKind === "list" || field.fieldKind === "map") {
     const count = at("Count");

@@ -22,8 +22,3 @@ export class Dice {
     return Array.from({ length: n }, () => this.below(256));
   }
 }
-
-/** CORVO_SEED, or a random seed. */
-export function seedOf(): number {
-  return Number(process.env.CORVO_SEED ?? Date.now() % 1_000_000_000);
-}
