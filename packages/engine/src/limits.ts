@@ -72,6 +72,9 @@ export const snapshotEventsMax = 32_768;
 /** Maximum number of rows in the usage ledger with their own names: see `hasRoomFor`. Further usage is counted without names. */
 export const usageRowsMax = 200_000;
 
+/** Maximum number of error groups, shared between namespaces as `hasRoomFor` describes. The oldest are removed. */
+export const errorGroupsMax = 10_000;
+
 /** Maximum number and size of stored iteration records per job. The newest is always kept. */
 export const iterationsKeptMax = 1000;
 export const iterationBytesMax = 4 * 1024 * 1024;

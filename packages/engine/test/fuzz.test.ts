@@ -1,27 +1,19 @@
 import { EntryWriter, formatJobId } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { Engine, InvariantBroken } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { Commands } from "./fuzz.js";
 import { Bench, type CommandGiven, MemoryArchive, stream } from "./kit.js";
-
-const seeds = process.env.SEED === undefined ? [1, 2, 3, 4, 5, 6] : [Number(process.env.SEED)];
-const rerun = (seed: number): string => `again: SEED=${seed} npx vitest run packages/engine/test/fuzz.test.ts`;
 
 /** Applies the same bytes to an engine without observers. */
 function follow(engine: Engine, entry: Uint8Array, index: number): void {
   engine.apply(entry, index, 1);
 }
 
-for (const seed of seeds) {
-  test(`random commands keep the invariants, and replicas and snapshots agree (seed ${seed})`, async () => {
-    try {
-      await run(seed);
-    } catch (cause) {
-      throw new Error(rerun(seed), { cause });
-    }
-  });
-}
+// Every third seed uses long texts.
+test("random commands keep the invariants, and replicas and snapshots agree", () => forEachSeed([1, 3], 0.4, run));
 
 async function run(seed: number): Promise<void> {
   const dice = new Dice(seed);
@@ -41,7 +33,8 @@ async function run(seed: number): Promise<void> {
   let cutDigest = "";
 
   const promises = new Promises(bench);
-  for (let step = 0; step < (long ? 600 : 1500); step++) {
+  const steps = long ? scaled(300, 600) : scaled(750, 1500);
+  for (let step = 0; step < steps; step++) {
     bench.nowMs += dice.chance(70) ? 0 : dice.below(1500);
     bench.freeMemoryBytes = dice.chance(90) ? undefined : dice.below(100_000);
     const given: CommandGiven[] = [];
@@ -94,13 +87,14 @@ async function run(seed: number): Promise<void> {
   for (const [place, bytes] of bench.archive.placed)
     expect(Buffer.compare(bytes, followerArchive.placed.get(place)!)).toBe(0);
   cut?.release();
+  if (!long) expect(restored, "an engine that was restored from a snapshot").toBeDefined();
 
   // The whole log again, without pauses.
   expect(bench.replayed().contentDigest()).toBe(engine.contentDigest());
 }
 
-test("damaged requests are refused, never thrown", () => {
-  for (const seed of seeds) {
+test("damaged requests are refused, never thrown", async () => {
+  await forEachSeed([1, 2], 0.1, (seed) => {
     const dice = new Dice(seed * 7919);
     const commands = new Commands(dice);
     const bench = new Bench();
@@ -118,12 +112,12 @@ test("damaged requests are refused, never thrown", () => {
         ]);
         if (step % 100 === 0) bench.engine.checkInvariants();
       } catch (cause) {
-        throw new Error(`step ${step}, verb ${verb}; ${rerun(seed)}`, { cause });
+        throw new Error(`step ${step}, verb ${verb}`, { cause });
       }
       commands.learn(bench.engine, bench.nowMs);
     }
     bench.engine.checkInvariants();
-  }
+  });
 });
 
 test("an entry of another version, or out of order, stops the replica", () => {

@@ -16,7 +16,7 @@ import {
   StepRequestSchema,
   StepResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
+import { formatJobId, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Bench } from "./kit.js";
 
@@ -62,9 +62,10 @@ test("a job depends on the sequence that an earlier one takes and ends with", ()
 });
 
 test("the request that crosses the limit of dependent jobs is the last one", () => {
-  const bench = new Bench();
-  const jobs = Array(9999).fill({ queue: "q", dependsOn: add(bench, [{ queue: "q" }]).jobIds });
-  for (let count = 0; count < limits.dependentsMax; count += jobs.length)
+  const dependentsMax = 1000;
+  const bench = new Bench({ dependentsMax });
+  const jobs = Array(99).fill({ queue: "q", dependsOn: add(bench, [{ queue: "q" }]).jobIds });
+  for (let count = 0; count < dependentsMax; count += jobs.length)
     expect(new Set(add(bench, jobs).outcomes)).toEqual(new Set([PENDING]));
   expect(send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, { jobs }).refusal?.message).toContain("wait for");
 });

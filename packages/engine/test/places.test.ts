@@ -54,11 +54,6 @@ test("places stay exact in a long line from which many leave in the middle, and 
     }
   };
   check(bench.engine);
-  const startMs = performance.now();
-  const last = parseJobId(id(line.at(-1)!))!;
-  for (let i = 0; i < 1000; i++) bench.engine.explain(last, bench.nowMs, () => true);
-  const us = performance.now() - startMs;
-  console.log(`  explain in a line of ${line.length}: ${us.toFixed(1)} µs`);
   bench.engine.checkInvariants();
   const restored = await bench.restored();
   check(restored);

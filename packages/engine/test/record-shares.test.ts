@@ -40,7 +40,7 @@ class Tenant {
 }
 
 function tenants() {
-  const bench = new Bench();
+  const bench = new Bench({ usageRowsMax: 2000, errorGroupsMax: 1000 });
   const [acme, evil, plain] = ["acme", "evil", ""].map((name) => new Tenant(bench, name));
   return { bench, acme, evil, plain };
 }
@@ -51,19 +51,19 @@ const word = (n: number): string => n.toString(10).replace(/\d/g, (digit) => "gh
 test("a namespace loses only its own groups of errors", () => {
   const { bench, acme, evil } = tenants();
   acme.fail("card declined");
-  for (let i = 0; i < 10_000; i++) evil.fail(word(i));
+  for (let i = 0; i < 1000; i++) evil.fail(word(i));
   acme.fail("no funds");
   const wordsOf = (queue: string) =>
     bench.engine.errorGroups(20_000, (name) => name === queue).map(({ words }) => words);
   expect(wordsOf("acme::q")).toEqual(["no funds", "card declined"]);
-  expect(wordsOf("evil::q")).toHaveLength(5000);
-  expect(wordsOf("evil::q")).toContain(word(9999));
+  expect(wordsOf("evil::q")).toHaveLength(500);
+  expect(wordsOf("evil::q")).toContain(word(999));
 });
 
 test("the usage of a namespace stays its own when its part of the ledger is full", () => {
   const { bench, acme, evil } = tenants();
   const jobId = evil.leased();
-  for (let i = 0; i < 100_000; i++) evil.report(jobId, `m${i}`, 0.001);
+  for (let i = 0; i < 1000; i++) evil.report(jobId, `m${i}`, 0.001);
   evil.report(jobId, "late", 900);
   acme.report(acme.leased(), "own", 50);
   const large = bench.engine.usageSince(0).filter(({ costNanos }) => costNanos >= 1e9);
@@ -84,7 +84,7 @@ test("the queue `acme::` of default does not charge the budgets of acme", () => 
 
 test("a namespace that comes when the others have all groups of errors still keeps its own", () => {
   const { bench, acme } = tenants();
-  for (let n = 0; n < 101; n++) for (let i = 0; i < 100; i++) new Tenant(bench, `t${n}`).fail(word(i));
+  for (let n = 0; n < 101; n++) for (let i = 0; i < 10; i++) new Tenant(bench, `t${n}`).fail(word(i));
   for (const error of ["one", "other", "one"]) acme.fail(error);
   expect(
     bench.engine

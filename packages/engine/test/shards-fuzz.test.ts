@@ -1,12 +1,11 @@
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { proving } from "../../../tools/scale.js";
+import { forEachSeed } from "../../../tools/seeded.js";
 import type { Engine } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { RandomShards } from "./shards-fuzz.js";
 
-/** `SEED=7` runs one seed, `SEEDS=300` so many. */
-const { SEED, SEEDS = "8" } = process.env;
-const seeds = SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, i) => i + 1) : [Number(SEED)];
 const steps = 2000;
 
 /** A run in which one of these is always refused would check less than it seems to. */
@@ -17,8 +16,18 @@ const needed = [
 ];
 const onlyBetweenShards = [Verb.NOTES, Verb.BATCH_PART, Verb.SHARED_SETTINGS];
 
-test.each(seeds)("a restore accepts every state, and restarts and dry runs change nothing (SEED=%d)", async (seed) => {
-  const run = new RandomShards(new Dice(seed), 1 + (seed % 4));
+const restoreTest = "a restore accepts every state, and restarts and dry runs change nothing";
+test(`${restoreTest}, with one shard`, () => forEachSeed([4], 0.1, (seed) => checkRestores(seed, 1)));
+test.runIf(proving)(`${restoreTest}, with several shards`, () =>
+  forEachSeed([1, 2, 3], 0.1, (seed) => checkRestores(seed, 2 + ((seed - 1) % 3))),
+);
+
+test.runIf(proving)("shards that have lost the ends of their logs go on, and stay consistent", () =>
+  forEachSeed([1, 2, 3, 4], 0.1, checkLostEntries),
+);
+
+async function checkRestores(seed: number, shards: number): Promise<void> {
+  const run = new RandomShards(new Dice(seed), shards);
   let step = 0;
   const fail = (what: string): never => {
     throw new Error(`step ${step}: ${what}`);
@@ -40,9 +49,9 @@ test.each(seeds)("a restore accepts every state, and restarts and dry runs chang
   for (const shard of run.shards) expect(summary(shard.engine)).toEqual(summary(shard.replayed()));
   const missing = needed.filter((verb) => !run.done.has(verb));
   expect(missing).toEqual(run.shards.length === 1 ? onlyBetweenShards : []);
-});
+}
 
-test.each(seeds)("shards that have lost the ends of their logs go on, and stay consistent (SEED=%d)", (seed) => {
+function checkLostEntries(seed: number): void {
   const run = new RandomShards(new Dice(seed), [2, 3, 4, 16][seed % 4]); // with 16, numbers skip to more than 32 bits
   for (let step = 1; step <= 1100; step++) {
     run.step();
@@ -50,7 +59,7 @@ test.each(seeds)("shards that have lost the ends of their logs go on, and stay c
     if (step % 50 === 0)
       for (const { engine } of run.shards) engine.examine((what) => expect.fail(`step ${step}: ${what}`));
   }
-});
+}
 
 /** Sealed batches and parts that have not ended, although no shard has a live member. No notes may wait. */
 function stuckBatches(engines: readonly Engine[]): string[] {

@@ -56,9 +56,9 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
     const field = { field: `depends_on[${i}]` };
     if (end - start > idBytesMax) return refuse("TOO_LARGE", `depends_on[${i}] is not a job ID`, field);
     const head = headOf(s, s.tenant.namespace, r.buf, start, end);
-    if (head !== -1 && s.entities.num(head, HeadNumber.count) >= limits.dependentsMax) {
-      const text = `${limits.dependentsMax} jobs already wait for job "${textOf(r.buf, start, end)}"`;
-      return tooMany(text, limits.dependentsMax, field.field, "depend on a job that waits for it");
+    if (head !== -1 && s.entities.num(head, HeadNumber.count) >= s.dependentsMax) {
+      const text = `${s.dependentsMax} jobs already wait for job "${textOf(r.buf, start, end)}"`;
+      return tooMany(text, s.dependentsMax, field.field, "depend on a job that waits for it");
     }
     if (isForeign(s, r.buf, start, end)) continue;
     if (isFuture(s, r.buf, start, end)) {

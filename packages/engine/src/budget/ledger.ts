@@ -1,5 +1,4 @@
 import { decodeUtf8, limits, overflowPrefix } from "@corvo/protocol";
-import { usageRowsMax } from "../limits.js";
 import { hasRoomFor } from "../state/namespace-quotas.js";
 import { findQueueByFullName } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -65,7 +64,7 @@ export function enterUsage(s: State, { nameBytes: queue, namespace }: Queue, u: 
   if (!byAck) return;
   at = name(keyOf(Grain.ever, 0), queue, 0, queue.length);
   const known = s.entities.find(EntityKind.usage, namespace, key, 0, at);
-  if (known === -1 && !hasRoomFor(s, EntityKind.usage, namespace, usageRowsMax)) return;
+  if (known === -1 && !hasRoomFor(s, EntityKind.usage, namespace, s.usageRowsMax)) return;
   const ever = known === -1 ? s.entities.add(EntityKind.usage, namespace, key, 0, at, nothing, 0, 0) : known;
   s.entities.setNum(ever, UsageNumber.cost, s.entities.num(ever, UsageNumber.cost) + u.costNanos);
   s.entities.setNum(ever, UsageNumber.count, s.entities.num(ever, UsageNumber.count) + 1);
@@ -77,7 +76,7 @@ function rowFor(s: State, namespace: number, grain: number, startMs: number, key
   let end = keyBytes;
   let row = entities.find(EntityKind.usage, namespace, key, 0, end);
   if (row !== -1) return row;
-  if (!hasRoomFor(s, EntityKind.usage, namespace, usageRowsMax)) {
+  if (!hasRoomFor(s, EntityKind.usage, namespace, s.usageRowsMax)) {
     const queue = namespace === 0 ? nothing : encoder.encode(`${s.namespaceNames[namespace]}::${overflowPrefix}usage`);
     end = name(name(name(keyOf(grain, startMs), queue, 0, queue.length), nothing, 0, 0), nothing, 0, 0);
     row = entities.find(EntityKind.usage, namespace, key, 0, end);

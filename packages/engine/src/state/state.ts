@@ -1,6 +1,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { engineLevel, limits } from "@corvo/protocol";
 import { ErrorTrends } from "../errors/trends.js";
+import { errorGroupsMax, usageRowsMax } from "../limits.js";
 import { Archive, type ArchiveSink } from "../tables/archive.js";
 import { ArchiveMarks } from "../tables/archive-marks.js";
 import { Arena, TextKind, type TextOwners } from "../tables/arena.js";
@@ -50,6 +51,9 @@ export interface EngineOptions {
   schedulesMax?: number;
   workersMax?: number;
   requestIdsMax?: number;
+  dependentsMax?: number;
+  usageRowsMax?: number;
+  errorGroupsMax?: number;
   /** Maximum number of 2 MiB segments for the texts of live jobs. Default: 16,384, the highest possible number. */
   textSegmentsMax?: number;
   /**
@@ -97,6 +101,9 @@ export class State implements TextOwners {
   freeBytes = Infinity;
   readonly queuesMax: number;
   readonly schedulesMax: number;
+  readonly dependentsMax: number;
+  readonly usageRowsMax: number;
+  readonly errorGroupsMax: number;
   /** Statistics by queue and minute. */
   readonly counters = new Counters();
   readonly queueBySerial = (serial: number): Queue | undefined => this.queues.bySerial.get(serial);
@@ -185,6 +192,9 @@ export class State implements TextOwners {
     this.arena = new Arena(options.textSegmentsMax);
     this.queuesMax = options.queuesMax ?? limits.queuesMax;
     this.schedulesMax = options.schedulesMax ?? limits.schedulesMax;
+    this.dependentsMax = options.dependentsMax ?? limits.dependentsMax;
+    this.usageRowsMax = options.usageRowsMax ?? usageRowsMax;
+    this.errorGroupsMax = options.errorGroupsMax ?? errorGroupsMax;
     this.queues = new Queues(seed);
     this.workers = new Workers(seed, options.workersMax ?? limits.workersMax);
     this.locks = new UniqueLocks(this.arena, seed, this.memory);

@@ -12,8 +12,6 @@ import { findEntityAnywhere } from "./resolve.js";
 import type { State } from "./state.js";
 import type { Tenant } from "./tenant.js";
 
-/** Maximum number of error groups: see `hasRoomFor`. A namespace loses only its own oldest ones. */
-const groupsMax = 10_000;
 const sampleCharsMax = 500;
 
 /** Numbers of an error group's entity. */
@@ -88,7 +86,7 @@ export function countFailure(
   // A worker can choose an error that gives the ID of any other group.
   if (row !== -1 && !isOfQueue(s, row, queue)) return;
   if (row === -1) {
-    if (!hasRoomFor(s, EntityKind.fingerprint, namespace, groupsMax))
+    if (!hasRoomFor(s, EntityKind.fingerprint, namespace, s.errorGroupsMax))
       entities.remove(oldestOf(s, EntityKind.fingerprint, namespace));
     w.reset();
     encodeErrorGroupText(w, { queue: queue.name, words, sample: error.slice(0, sampleCharsMax) });

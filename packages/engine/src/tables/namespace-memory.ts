@@ -1,16 +1,19 @@
-/** Numbers of namespaces are below this. */
-const namespacesEnd = 65_536;
-
 /**
  * Memory that each namespace takes for its jobs, unique keys and entities, in bytes: rows, index entries and texts. It
  * follows from the tables, so it is the same on all replicas and in no snapshot.
  */
 export class NamespaceMemory {
-  private readonly bytes = new Float64Array(namespacesEnd);
+  /** By number of the namespace. It grows as needed, because each check of the invariants builds a second one. */
+  private bytes = new Float64Array(16);
   /** Of all namespaces. */
   total = 0;
 
   add(namespace: number, bytes: number): void {
+    if (namespace >= this.bytes.length) {
+      const grown = new Float64Array(namespace + this.bytes.length);
+      grown.set(this.bytes);
+      this.bytes = grown;
+    }
     this.total += bytes;
     this.bytes[namespace] += bytes;
   }
@@ -21,9 +24,9 @@ export class NamespaceMemory {
 
   /** The first namespace that takes another amount there. -1: none. */
   firstDifference(other: NamespaceMemory): number {
-    const [mine, theirs] = [this.bytes, other.bytes];
-    for (let namespace = 0; namespace < namespacesEnd; namespace++)
-      if (mine[namespace] !== theirs[namespace]) return namespace;
+    const end = Math.max(this.bytes.length, other.bytes.length);
+    for (let namespace = 0; namespace < end; namespace++)
+      if (this.of(namespace) !== other.of(namespace)) return namespace;
     return -1;
   }
 }

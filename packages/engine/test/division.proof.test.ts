@@ -3,6 +3,7 @@ import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { formatJobId, shardOfQueue, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { ChainState, chainStateMask } from "../src/batch/chain.js";
 import { FamilyNumber } from "../src/batch/children.js";
 import type { State } from "../src/state/state.js";
@@ -10,9 +11,6 @@ import { EntityKind } from "../src/tables/entities.js";
 import { Dice } from "./dice.js";
 import { Bench } from "./kit.js";
 import { RandomShards } from "./shards-fuzz.js";
-
-/** `SEEDS=300` runs so many. */
-const seeds = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => i + 1);
 
 function recordsOf({ archive, engine }: Bench): Uint8Array[] {
   return [...archive.records.values()].flatMap(({ bytes, place }) =>
@@ -64,9 +62,8 @@ function retry(bench: Bench, jobId: string): boolean {
   return bench.apply({ verb: Verb.RETRY, body: w.copy() }).refusal === undefined;
 }
 
-test.each(seeds)(
-  "the shards of a divided server are consistent, and retries have the same effect (seed %d)",
-  async (seed) => {
+test("the shards of a divided server are consistent, and retries have the same effect", async () => {
+  await forEachSeed([1, 2, 3], 0.1, async (seed) => {
     const run = new RandomShards(new Dice(seed), 1);
     for (let step = 0; step < 2000; step++) run.step();
     const [whole] = run.shards;
@@ -88,5 +85,5 @@ test.each(seeds)(
     expect(retried).toBeGreaterThan(0);
     examine();
     expect(links(parts)).toEqual(links([whole]));
-  },
-);
+  });
+});
