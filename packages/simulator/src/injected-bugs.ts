@@ -5,7 +5,7 @@ import type { Model } from "./model/model.js";
 type Mistake = (model: Model, command: Command, run: (command: Command) => Outcome) => Outcome;
 
 export interface InjectedBug {
-  /** The seed whose program of 120 steps last found the bug. It is tried first, to save time. */
+  /** A seed whose program finds the bug. When it no longer does, the failing test says how to find another one. */
   foundBy: number;
   mistake: Mistake;
 }

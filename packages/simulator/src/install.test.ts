@@ -14,15 +14,12 @@ import { coreUrl, type SnapshotWanted } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
 import { type ArchivePlace, openStorage, SimulatedDisk, type Storage } from "@corvo/storage";
 import { beforeAll, expect, test } from "vitest";
+import { scaled, seedOr } from "../../../tools/scale.js";
+import { withSeed } from "../../../tools/seeded.js";
 import { VirtualClock } from "../../raft/test/support/clock.js";
 import { SimulatedNetwork } from "../../raft/test/support/network.js";
 import { SeededRandom } from "../../raft/test/support/random.js";
 import { archiveSegmentBytesMax } from "./subject.js";
-
-const proving = process.env.CORVO_PROVE_SECONDS !== undefined;
-const seed = Number(process.env.CORVO_SEED ?? process.env.CORVO_FROM_SEED ?? 2);
-/** Every disk operation, or one of this many. */
-const stride = proving ? 1 : 3;
 
 let core: WebAssembly.Module;
 beforeAll(async () => {
@@ -296,7 +293,7 @@ test("a snapshot that is damaged on the leader's disk is replaced by a new one",
 
 /**
  * Runs an installation until the n-th disk operation of the late member, stops it there, and starts it again.
- * Undefined: there were fewer operations.
+ * Returns false if there were fewer operations.
  */
 async function endedAt(seed: number, change: number, error: "POWER" | "EIO"): Promise<boolean> {
   const { group, completed, late } = await behind(seed);
@@ -326,13 +323,14 @@ async function endedAt(seed: number, change: number, error: "POWER" | "EIO"): Pr
   return true;
 }
 
-test.each(["POWER", "EIO"] as const)(
-  "ended by %s at every change of its disk while it takes the snapshot, it comes back and catches up",
-  async (error) => {
-    let changes = 0;
-    console.log(`CORVO_SEED=${seed} npx vitest run packages/simulator/src/install.test.ts`);
-    while (await endedAt(seed, changes + 1, error)) changes += stride;
-    expect(changes).toBeGreaterThan(10); // archive, snapshot, its name, the new log
-  },
-  1_800_000,
+test.each([
+  ["POWER", 1],
+  ["EIO", 5],
+] as const)("ended by %s while it takes the snapshot, a member comes back and catches up", (error, firstInTest) =>
+  withSeed(seedOr(2), async (seed) => {
+    // A proof tries every disk operation. `npm test` tries every eighth, and different ones for the two errors.
+    let change = scaled(firstInTest, 1);
+    while (await endedAt(seed, change, error)) change += scaled(8, 1);
+    expect(change).toBeGreaterThan(11); // archive, snapshot, its name, the new log
+  }),
 );

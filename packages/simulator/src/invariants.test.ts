@@ -1,18 +1,20 @@
 import { expect, test } from "vitest";
+import { requestedSeed } from "../../../tools/scale.js";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { Invariants } from "./invariants.js";
 import { Model } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
 
 /** The model must keep the invariants, otherwise the comparison proves nothing. */
-test("the reference model keeps J3 to J13, J15 and P6", () => {
-  const seed = Number(process.env.CORVO_SEED ?? process.env.CORVO_FROM_SEED ?? 1);
+test("the reference model keeps J3 to J13, J15 and P6", async () => {
   const kinds = new Map<string, number>();
-  for (let s = seed; s < seed + 70; s++) {
+  const fixedSeeds = Array.from({ length: 40 }, (_, i) => i + 1);
+  await forEachSeed(fixedSeeds, 0.1, (seed) => {
     const player = new ProgramRunner(new Model());
     const invariants = new Invariants();
     const known = new Set<string>();
-    for (const step of randomProgram(s, 120)) {
+    for (const step of randomProgram(seed, 120)) {
       const entry = player.entry(step);
       const outcomes = player.run(entry);
       invariants.begin(entry.clockMs, player.pausedMs, entry.clockStepMs);
@@ -32,11 +34,12 @@ test("the reference model keeps J3 to J13, J15 and P6", () => {
         try {
           invariants.observe(command, outcome);
         } catch (cause) {
-          throw new Error(`CORVO_SEED=${s}, entry ${entry.index}, ${JSON.stringify(command)}`, { cause });
+          throw new Error(`entry ${entry.index}, ${JSON.stringify(command)}`, { cause });
         }
       });
     }
-  }
+  });
+  if (requestedSeed !== undefined) return;
   // Programs in which a verb never succeeds prove nothing about it.
   for (const verb of ["retry", "cancel", "hold", "approve", "reject", "delete", "move"])
     expect(kinds.get(`${verb} done`), verb).toBeGreaterThan(10);

@@ -1,13 +1,14 @@
 import { expect, test } from "vitest";
+import { proving, requestedSeed } from "../../../tools/scale.js";
+import { expectPlantedBugFound, forEachSeed, withSeed } from "../../../tools/seeded.js";
 import { planted } from "./injected-bugs.js";
 import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
 
-const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1_000;
-const steps = Number(process.env.CORVO_STEPS ?? 120);
-/** `npm test` runs at least the first number of programs, and more until they have covered everything. */
-const [programsMin, programsMax] = [40, 200];
+const steps = 120;
+/** A small set of programs that together have all the outcomes below. */
+const fixedSeeds = [2, 6, 8, 10, 13, 18, 20, 27, 28, 32, 34, 36, 40];
 
 /** Outcomes that the programs must have three times. */
 const usual = [
@@ -70,36 +71,30 @@ function missing({ outcomes, ...totals }: Coverage): string[] {
   ];
 }
 
-/** J3 to J13, J15, J18, J24. With CORVO_SEED: that seed alone. With CORVO_PROVE_SECONDS: for so long, from CORVO_FROM_SEED or a new seed on. */
-test("engine and model agree", { timeout: proveMs + 600_000 }, async () => {
-  const given = process.env.CORVO_SEED;
-  const first = Number(given ?? process.env.CORVO_FROM_SEED ?? (proveMs > 0 ? Date.now() % 1_000_000_000 : 1));
-  const endMs = Date.now() + proveMs;
+/** J3 to J13, J15, J18, J24. */
+test("engine and model agree", async () => {
   const coverage = noCoverage();
-  if (given) return await checkSeed(first, steps, coverage);
-  const isEnough = (): boolean => coverage.programs >= (missing(coverage).length === 0 ? programsMin : programsMax);
-  for (let seed = first; !isEnough() || Date.now() < endMs; seed++) await checkSeed(seed, steps, coverage);
+  await forEachSeed(fixedSeeds, 1, (seed) => checkSeed(seed, steps, coverage));
+  if (requestedSeed !== undefined) return;
+  // After a change of the generator, the fixed programs may miss an outcome. Further ones then make up for it.
+  for (let seed = 1; seed <= 200 && missing(coverage).length > 0; seed++) {
+    if (fixedSeeds.includes(seed)) continue;
+    const before = missing(coverage);
+    await withSeed(seed, () => checkSeed(seed, steps, coverage));
+    const added = before.filter((kind) => !missing(coverage).includes(kind));
+    if (added.length > 0) console.log(`Add ${seed} to the fixed seeds to save time. It covers: ${added.join(", ")}.`);
+  }
   const { outcomes, ...totals } = coverage;
-  const counts = proveMs > 0 ? JSON.stringify(Object.fromEntries([...outcomes].sort())) : "";
-  console.log(`from CORVO_SEED=${first}:`, JSON.stringify(totals), counts);
+  if (proving) console.log("model check:", JSON.stringify({ ...totals, ...Object.fromEntries([...outcomes].sort()) }));
   expect(missing(coverage)).toEqual([]);
 });
 
-/** The seed whose program found it last time comes first, as a rule the only one; the others follow, so a stale number costs time and hides nothing. */
-test.each(Object.entries(planted))("finds %s", { timeout: 300_000 }, async (name, { foundBy, mistake }) => {
-  const seeds = [foundBy, ...Array.from({ length: 80 }, (_, i) => i + 1).filter((seed) => seed !== foundBy)];
-  const found: unknown[] = [];
-  for (const seed of seeds) {
+test.each(Object.entries(planted))("finds %s", (_name, { foundBy, mistake }) =>
+  expectPlantedBugFound(foundBy, async (seed) => {
     const model = new Model();
     const run = model.run.bind(model);
     model.run = (command) => mistake(model, command, run);
-    await checkProgram(randomProgram(seed, steps), seed, noCoverage(), model).catch((cause) => found.push(cause));
-    if (found.length === 0) continue;
-    if (seed !== foundBy)
-      console.log(
-        `${name}: seed ${seed} found it, and ${foundBy} did not; \`foundBy\` in injected-bugs.ts may be ${seed}`,
-      );
-    break;
-  }
-  expect(found[0]).toBeInstanceOf(Disagreement);
-});
+    const failure = await checkProgram(randomProgram(seed, steps), seed, noCoverage(), model).catch((cause) => cause);
+    return failure instanceof Disagreement;
+  }),
+);

@@ -271,7 +271,7 @@ async function checkCut({ cut, since }: RunningCut, subject: Subject, player: Pr
   restored.checkInvariants();
 }
 
-/** Runs one random program. A failure is shrunk and reported with the command that reproduces it. */
+/** Runs one random program. A failure is shrunk and reported with the steps that remain. */
 export async function checkSeed(seed: number, steps: number, coverage: Coverage): Promise<void> {
   const program = randomProgram(seed, steps);
   try {
@@ -282,8 +282,7 @@ export async function checkSeed(seed: number, steps: number, coverage: Coverage)
     const small = await shrink(program, async (candidate) => kindOf(await failureOf(candidate, seed)) === kind);
     const failure = await failureOf(small, seed);
     throw new Error(
-      `engine and model disagree: CORVO_SEED=${seed} CORVO_STEPS=${steps} npx vitest run packages/simulator -t "engine and model agree"\n` +
-        `shrunk from ${steps} to ${small.length} steps:\n${small.map((step) => `  ${JSON.stringify(step)}`).join("\n")}\n${failure?.message}`,
+      `engine and model disagree; shrunk from ${steps} to ${small.length} steps:\n${small.map((step) => `  ${JSON.stringify(step)}`).join("\n")}\n${failure?.message}`,
       { cause: failure },
     );
   }

@@ -1,14 +1,12 @@
 import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
-import { type DiskFault, type DiskFile, SimulatedDisk } from "@corvo/storage";
+import { type DiskFault, type DiskFile, type DiskOperation, SimulatedDisk } from "@corvo/storage";
 import { beforeAll, expect, test } from "vitest";
-import { type PowerCutOptions, PowerCutRun } from "./power-cut.js";
+import { proving, requestedSeed, scaled, seedOr } from "../../../tools/scale.js";
+import { expectPlantedBugFound, forEachSeed, withSeed } from "../../../tools/seeded.js";
+import { type PowerCutOptions, type PowerCutReport, PowerCutRun } from "./power-cut.js";
 import { Rng } from "./random.js";
 
-const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1_000;
-const seed = Number(
-  process.env.CORVO_SEED ?? process.env.CORVO_FROM_SEED ?? (proveMs > 0 ? Date.now() % 1_000_000_000 : 1),
-);
 /**
  * A run that is short enough to cut the power at each disk operation: from an empty disk through about thirty entries.
  */
@@ -23,79 +21,86 @@ beforeAll(async () => {
 
 type Faults = [change: number, fault: DiskFault][];
 
-async function run(of: number, calls: number, faults: Faults, more: Partial<PowerCutOptions> = {}) {
+async function run(seed: number, calls: number, faults: Faults, more: Partial<PowerCutOptions> = {}) {
   try {
-    return await new PowerCutRun({ seed: of, core, calls, faults: new Map(faults), ...more }).run();
+    return await new PowerCutRun({ seed, core, calls, faults: new Map(faults), ...more }).run();
   } catch (cause) {
-    const line = `CORVO_SEED=${of} npx vitest run packages/simulator -t ${JSON.stringify(expect.getState().currentTestName)}`;
-    throw new Error(`calls ${calls}, faults ${JSON.stringify(faults)}: ${line}\n${(cause as Error).message}`, {
-      cause,
-    });
+    throw new Error(`${calls} calls, faults ${JSON.stringify(faults)}: ${(cause as Error).message}`, { cause });
   }
 }
 
-/** `npm test` cuts the power at every disk operation, and tries each other fault at every third. `npm run prove`: at all. */
-const stride = proveMs > 0 || process.env.CORVO_SEED !== undefined ? 1 : 3;
+/** Divides disk operations into groups. `npm test` tries one of each group, and none whose group is undefined. */
+type Grouping = (operation: DiskOperation) => string | undefined;
 
-/** One run per disk operation of the short program, or per `step` of them. */
-async function atEveryChange(
-  faultsAt: (change: number) => Faults,
-  step = stride,
-): Promise<{ changes: number; torn: number; lives: number }> {
-  const { changes } = await run(seed, short, []);
-  const sum = { changes, torn: 0, lives: 0 };
-  for (let change = 1; change <= changes; change += step) {
-    const report = await run(seed, short, faultsAt(change));
-    sum.torn += report.torn;
-    sum.lives += report.lives;
-  }
-  return sum;
+/** Groups by what an operation does and to which kind of file, such as "rename log/0.seg.tmp". */
+const byKindAndFile: Grouping = ({ kind, path }) => `${kind} ${path.replaceAll(/\d+/g, "0")}`;
+/** Groups by what an operation does. Operations on the log are a group of their own. */
+const byKind: Grouping = ({ kind, path }) => (/^log.*seg$/.test(path) ? `${kind} of the log` : kind);
+const syncsByFile: Grouping = (operation) => (operation.kind === "sync" ? byKindAndFile(operation) : undefined);
+
+/**
+ * Runs the short program once for each of its disk operations, with faults from that operation on. A proof tries all
+ * operations, and `npm test` the middle one of each group.
+ */
+function atDiskOperations(grouping: Grouping, faultsAt: (change: number) => Faults): Promise<PowerCutReport[]> {
+  return withSeed(seedOr(1), async (seed) => {
+    const { changes } = await run(seed, short, []);
+    const all = changes.map((_, i) => i + 1);
+    const groups = Map.groupBy(all, (change) => grouping(changes[change - 1]));
+    groups.delete(undefined);
+    const sample = [...groups.values()].map((group) => group[group.length >> 1]);
+    const reports: PowerCutReport[] = [];
+    for (const change of scaled(sample, all)) reports.push(await run(seed, short, faultsAt(change)));
+    expect(reports.length).toBeGreaterThan(3);
+    return reports;
+  });
 }
 
-test("the same seed gives the same run", async () => {
-  const faults: Faults = [
-    [90, { error: "POWER" }],
-    [200, { error: "POWER" }],
-  ];
-  const first = await run(seed, 80, faults);
-  expect(await run(seed, 80, faults)).toEqual(first);
-  expect(first.lives).toBe(3);
-});
+test("the same seed gives the same run", () =>
+  withSeed(seedOr(1), async (seed) => {
+    const faults: Faults = [
+      [90, { error: "POWER" }],
+      [200, { error: "POWER" }],
+    ];
+    const first = await run(seed, 80, faults);
+    expect(await run(seed, 80, faults)).toEqual(first);
+    expect(first.lives).toBe(3);
+  }));
 
 /** reliability.md F2, F4: J1 to J7, J20. */
-test("power cut at every change of the disk", async () => {
-  const { changes, torn, lives } = await atEveryChange((change) => [[change, { error: "POWER" }]], 1);
-  expect(lives).toBe(2 * changes);
-  expect(torn).toBeGreaterThan(0);
+test("a power cut at each kind of disk operation", async () => {
+  const reports = await atDiskOperations(byKindAndFile, (change) => [[change, { error: "POWER" }]]);
+  expect(reports.filter(({ lives }) => lives !== 2)).toEqual([]);
+  expect(reports.some(({ torn }) => torn > 0)).toBe(true);
 });
 
 /** Snapshots are written, segments are deleted and the archive grows during repeated power cuts. */
-test("power cuts and failures at random moments", { timeout: proveMs + 600_000 }, async () => {
-  const endMs = Date.now() + proveMs;
+test("power cuts and failures at random moments", async () => {
   const sum = { runs: 0, acknowledged: 0, lives: 0, torn: 0, restored: 0, dropped: 0 };
-  for (let of = seed; of < seed + 3 || Date.now() < endMs; of++) {
-    const rng = new Rng(of);
+  await forEachSeed([1, 2], 1, async (seed) => {
+    const rng = new Rng(seed);
     const cuts = Array.from(
       { length: 4 },
       () => [1 + rng.below(1_000), { error: rng.pick(randomFaults) }] as Faults[number],
     );
-    const report = await run(of, 300, cuts, { delayMsMax: rng.pick([0, 3, 20]) });
+    const report = await run(seed, 300, cuts, { delayMsMax: rng.pick([0, 3, 20]) });
     sum.runs++;
     for (const key of ["acknowledged", "lives", "torn", "restored", "dropped"] as const) sum[key] += report[key];
-  }
-  console.log(`from CORVO_SEED=${seed}:`, JSON.stringify(sum));
+  });
+  if (proving) console.log("simulated power cuts:", JSON.stringify(sum));
+  if (requestedSeed !== undefined) return;
   expect(sum.restored).toBeGreaterThan(0);
   expect(sum.dropped).toBeGreaterThan(0);
 });
 
-/** F8: the process is paused and continues. Acknowledged data is there. */
-test("an I/O error at changes of the disk", async () => {
-  await atEveryChange((change) => [[change, { error: "EIO" }]]);
+/** F7: the disk is full for one operation, which may have written a part. */
+test("no space at each kind of disk operation", async () => {
+  await atDiskOperations(byKind, (change) => [[change, { error: "ENOSPC", afterBytes: change % 100 }]]);
 });
 
-/** F7: the disk is full for one operation, which may have written a part. */
-test("no space at changes of the disk", async () => {
-  await atEveryChange((change) => [[change, { error: "ENOSPC", afterBytes: change % 100 }]]);
+/** F8: the process is paused and continues. Acknowledged data is there. */
+test("an I/O error at each kind of disk operation", async () => {
+  await atDiskOperations(byKind, (change) => [[change, { error: "EIO" }]]);
 });
 
 /**
@@ -103,15 +108,15 @@ test("no space at changes of the disk", async () => {
  * everything continues.
  */
 test("a disk that is full for a while", async () => {
-  const sum = { acked: 0, refused: 0, lives: 0 };
-  for (let of = seed; of < seed + 5; of++) {
-    const { whileFull, lives } = await run(of, 250, [], { fullFrom: 150 + 40 * (of - seed) });
+  const sum = { acked: 0, refused: 0 };
+  await forEachSeed([1, 2], 0.1, async (seed) => {
+    const { whileFull, lives } = await run(seed, 250, [], { fullFrom: 150 + 40 * ((seed + 4) % 5) });
     sum.acked += whileFull.acked;
     sum.refused += whileFull.refused;
-    sum.lives += lives;
-  }
-  // The reserve may be exhausted before there is room again. Then the node stops without losing anything.
-  expect(sum.lives).toBeLessThanOrEqual(10);
+    // The reserve may be exhausted before there is room again. Then the node stops without losing anything.
+    expect(lives).toBeLessThanOrEqual(2);
+  });
+  if (requestedSeed !== undefined) return;
   expect(sum.acked).toBeGreaterThan(0);
   expect(sum.refused).toBeGreaterThan(0);
 });
@@ -120,9 +125,9 @@ test("a disk that is full for a while", async () => {
  * The process ends at a disk operation and starts again with the page cache, then the power fails: data that was
  * only read back does not count as durable.
  */
-test("killed at changes of the disk, then a power cut", { timeout: 3_600_000 }, async () => {
-  for (const later of proveMs > 0 ? [1, 4, 12, 30] : [4]) {
-    await atEveryChange((change) => [
+test("killed at each kind of disk operation, then a power cut", async () => {
+  for (const later of scaled([4], [1, 4, 12, 30])) {
+    await atDiskOperations(byKind, (change) => [
       [change, { error: "EIO" }],
       [change + later, { error: "POWER" }],
     ]);
@@ -130,12 +135,12 @@ test("killed at changes of the disk, then a power cut", { timeout: 3_600_000 }, 
 });
 
 /**
- * The same after a failed sync after which the pages count as clean (Rebello et al., "Can Applications Recover from
- * fsync Failures?", 2020).
+ * A sync fails, its pages count as clean all the same, and later the power fails (Rebello et al., "Can Applications
+ * Recover from fsync Failures?", 2020).
  */
-test("a sync that failed and was forgotten, then a power cut", { timeout: 3_600_000 }, async () => {
-  for (const later of proveMs > 0 ? [1, 4, 12, 25] : [25]) {
-    await atEveryChange((change) => [
+test("a sync that failed and was forgotten, then a power cut", async () => {
+  for (const later of scaled([25], [1, 4, 12, 25])) {
+    await atDiskOperations(syncsByFile, (change) => [
       [change, { error: "EIO", marksClean: true }],
       [change + later, { error: "POWER" }],
     ]);
@@ -162,16 +167,16 @@ class LyingDisk extends SimulatedDisk {
 }
 
 /** If the test does not notice lost data, it proves nothing. */
-test("planted mistakes are found out", async () => {
+test("a node that syncs nothing is found out", async () => {
   await expect(run(1, 60, [[90, { error: "POWER" }]], { durable: false })).rejects.toThrow(
     "nothing was wrong with its disk",
   );
-  const found: string[] = [];
-  for (let i = 0; i < 60 && !found.some((message) => message.includes("J1: entry")); i++) {
-    const power: Faults = [[62 + (i % 20), { error: "POWER" }]];
-    await run(1 + Math.floor(i / 20), 60, power, { makeDisk: (random) => new LyingDisk({ random }) }).catch(
-      (cause: Error) => found.push(cause.message),
-    );
-  }
-  expect(found.join("\n")).toContain("J1: entry");
 });
+
+test("a disk that loses acknowledged entries is found out", () =>
+  expectPlantedBugFound(5, (seed) =>
+    run(seed, 60, [[62 + (seed % 20), { error: "POWER" }]], { makeDisk: (random) => new LyingDisk({ random }) }).then(
+      () => false,
+      ({ message }: Error) => message.includes("J1: entry"),
+    ),
+  ));

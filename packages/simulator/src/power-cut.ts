@@ -29,8 +29,8 @@ export interface PowerCutOptions {
 }
 
 export interface PowerCutReport {
-  /** Number of disk operations until the faults stopped, across restarts. */
-  changes: number;
+  /** The disk operations that changed something until the faults stopped, across restarts. */
+  changes: DiskOperation[];
   lives: number;
   /** Number of jobs whose enqueue was acknowledged. */
   acknowledged: number;
@@ -68,7 +68,7 @@ export class PowerCutRun {
   /** The log as it was written, for the model. */
   readonly #record: LogRecord = new Map();
   readonly #report: PowerCutReport = {
-    changes: 0,
+    changes: [],
     lives: 0,
     acknowledged: 0,
     whileFull: { acked: 0, refused: 0 },
@@ -188,8 +188,8 @@ export class PowerCutRun {
   #fault(operation: DiskOperation): DiskFault | undefined {
     const life = this.#life;
     if (operation.kind === "read" || life.ended) return undefined;
-    this.#report.changes++;
-    if (this.#report.changes === this.options.fullFrom) {
+    const change = this.#report.changes.push(operation);
+    if (change === this.options.fullFrom) {
       this.#disk.capacityBytes = this.#disk.usedBytes;
       this.#fullSinceMs = this.#world.nowMs;
     }
@@ -197,7 +197,7 @@ export class PowerCutRun {
     for (const value of [operation.kind.length, operation.path.length, operation.position, operation.bytes]) {
       this.#trace = Math.imul(this.#trace ^ value, 0x01000193) >>> 0;
     }
-    const fault = this.options.faults?.get(this.#report.changes);
+    const fault = this.options.faults?.get(change);
     if (!fault) return undefined;
     life.faults++;
     if (fault.error === "POWER") {

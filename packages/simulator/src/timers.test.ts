@@ -6,12 +6,13 @@ import { coreUrl } from "@corvo/raft";
 import type { Calendar } from "@corvo/replica";
 import { SimulatedDisk } from "@corvo/storage";
 import { expect, test } from "vitest";
+import { seedOr } from "../../../tools/scale.js";
+import { withSeed } from "../../../tools/seeded.js";
 import { SimulatedNode } from "./node.js";
 import { World } from "./world.js";
 
 const startMs = 1_790_000_000_000;
 const core = WebAssembly.compile(readFileSync(coreUrl));
-const seed = Number(process.env.CORVO_SEED ?? process.env.CORVO_FROM_SEED ?? 1);
 
 /** Every whole second, whatever the expression is. Time zones belong to the library in the server. */
 const seconds: Calendar = {
@@ -24,7 +25,7 @@ const seconds: Calendar = {
 };
 
 class Room {
-  readonly world = new World(seed, startMs);
+  readonly world: World;
   readonly disk = new SimulatedDisk({ random: () => this.world.rng.bits() });
   readonly record = new Map();
   node!: SimulatedNode;
@@ -33,6 +34,10 @@ class Room {
   /** Promoted jobs: ID → when it could be fetched. */
   readonly promoted = new Map<number, number>();
   private seen = 0;
+
+  constructor(seed: number) {
+    this.world = new World(seed, startMs);
+  }
 
   async boot(): Promise<void> {
     this.disk.delay = ({ kind }) => (kind === "read" ? undefined : this.world.sleep(this.world.rng.below(4)));
@@ -100,48 +105,50 @@ class Room {
   }
 }
 
-test("P5: on a calm node no timer is early, and none is more than 20 ms late", async () => {
-  const room = new Room();
-  await room.boot();
-  const dueMs = new Map<number, number>();
-  for (let seq = 1; seq <= 40; seq++) {
-    const scheduledAtMs = room.world.clock.nowMs() + 500 + room.world.rng.below(4_000);
-    await room.world.await(room.node.call({ verb: "enqueue", job: { queue: "q", scheduledAtMs } }));
-    dueMs.set(seq, scheduledAtMs);
-  }
-  await room.put("cron", "* * * * * *");
-  await room.put("every", "@every 1s");
-  await room.put("jittered", "@every 1s", { jitter: "0s" });
-  await room.pass(6_000);
-  expect(room.promoted.size).toBe(40);
-  const late = [...room.promoted].map(([seq, atMs]) => atMs - dueMs.get(seq)!).concat(room.late());
-  expect(late.length).toBeGreaterThan(50);
-  expect(Math.min(...late)).toBeGreaterThanOrEqual(0);
-  expect(Math.max(...late)).toBeLessThanOrEqual(20);
-});
+test("P5: on a calm node no timer is early, and none is more than 20 ms late", () =>
+  withSeed(seedOr(1), async (seed) => {
+    const room = new Room(seed);
+    await room.boot();
+    const dueMs = new Map<number, number>();
+    for (let seq = 1; seq <= 40; seq++) {
+      const scheduledAtMs = room.world.clock.nowMs() + 500 + room.world.rng.below(4_000);
+      await room.world.await(room.node.call({ verb: "enqueue", job: { queue: "q", scheduledAtMs } }));
+      dueMs.set(seq, scheduledAtMs);
+    }
+    await room.put("cron", "* * * * * *");
+    await room.put("every", "@every 1s");
+    await room.put("jittered", "@every 1s", { jitter: "0s" });
+    await room.pass(6_000);
+    expect(room.promoted.size).toBe(40);
+    const late = [...room.promoted].map(([seq, atMs]) => atMs - dueMs.get(seq)!).concat(room.late());
+    expect(late.length).toBeGreaterThan(50);
+    expect(Math.min(...late)).toBeGreaterThanOrEqual(0);
+    expect(Math.max(...late)).toBeLessThanOrEqual(20);
+  }));
 
-test("J14: each slot once, over restarts and leaps of the clock; what was missed is as the policy says", async () => {
-  const room = new Room();
-  await room.boot();
-  await room.put("last", "* * * * * *");
-  await room.put("all", "* * * * * *", { catchUp: 3 });
-  await room.put("none", "* * * * * *", { catchUp: 2 });
-  await room.put("every", "@every 1s", { catchUp: 3 });
-  for (const awayMs of [0, 400, 5_000, 90_000, -30_000, 3_600_000]) {
-    await room.pass(2_500);
-    await room.restart(awayMs);
-  }
-  await room.pass(35_000); // log time stands still until the clock, which was set back, has caught up
-  for (const name of ["last", "all", "none", "every"]) {
-    const slots = [...room.fired.keys()]
-      .filter((key) => key.startsWith(`${name} `))
-      .map((key) => Number(key.split(" ")[1]));
-    expect(slots, name).toEqual([...slots].sort((a, b) => a - b));
-    const { missed, runs } = room.node.opened.replica.engine.schedule(name)!;
-    expect(runs).toBe(slots.length);
-    expect(missed > 0, name).toBe(true);
-    if (name === "all") expect(slots.length).toBeGreaterThan(150);
-    if (name === "none") expect(Math.max(...room.late())).toBeLessThan(3_700_000);
-  }
-  for (const [key, atMs] of room.fired) expect(atMs, key).toBeGreaterThanOrEqual(Number(key.split(" ")[1]));
-});
+test("J14: each slot once, over restarts and leaps of the clock; what was missed is as the policy says", () =>
+  withSeed(seedOr(1), async (seed) => {
+    const room = new Room(seed);
+    await room.boot();
+    await room.put("last", "* * * * * *");
+    await room.put("all", "* * * * * *", { catchUp: 3 });
+    await room.put("none", "* * * * * *", { catchUp: 2 });
+    await room.put("every", "@every 1s", { catchUp: 3 });
+    for (const awayMs of [0, 400, 5_000, 90_000, -30_000, 3_600_000]) {
+      await room.pass(2_500);
+      await room.restart(awayMs);
+    }
+    await room.pass(35_000); // log time stands still until the clock, which was set back, has caught up
+    for (const name of ["last", "all", "none", "every"]) {
+      const slots = [...room.fired.keys()]
+        .filter((key) => key.startsWith(`${name} `))
+        .map((key) => Number(key.split(" ")[1]));
+      expect(slots, name).toEqual([...slots].sort((a, b) => a - b));
+      const { missed, runs } = room.node.opened.replica.engine.schedule(name)!;
+      expect(runs).toBe(slots.length);
+      expect(missed > 0, name).toBe(true);
+      if (name === "all") expect(slots.length).toBeGreaterThan(150);
+      if (name === "none") expect(Math.max(...room.late())).toBeLessThan(3_700_000);
+    }
+    for (const [key, atMs] of room.fired) expect(atMs, key).toBeGreaterThanOrEqual(Number(key.split(" ")[1]));
+  }));

@@ -13,7 +13,7 @@ import {
 import type { Fault } from "./nemesis.js";
 
 export interface Search {
-  /** The seed that last found the bug. It is tried first, to save time. */
+  /** A seed that finds the bug. When it no longer does, the failing test says how to find another one. */
   seed: number;
   /** The faults that bring it out. Runs with all kinds would need many more seeds. */
   kinds: readonly Fault[];
@@ -29,9 +29,9 @@ export const bugs = {
   "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
   "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 6, kinds: ["damage"], finding: /has acknowledged entry/ },
-  "newest commit index written with old entries": { seed: 4, kinds: ["kill", "slowDisk"], finding: /were committed/ },
-  "learners promoted early": { seed: 3, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
-  "wall clock as log time": { seed: 5, kinds: ["clock"], finding: /log time is/ },
+  "newest commit index written with old entries": { seed: 14, kinds: ["kill", "slowDisk"], finding: /were committed/ },
+  "learners promoted early": { seed: 5, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
+  "wall clock as log time": { seed: 25, kinds: ["clock"], finding: /log time is/ },
 } satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */
 export type Bug = keyof typeof bugs | "votes before the sync";

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
 import { beforeAll, expect, test } from "vitest";
+import { expectPlantedBugFound, forEachSeed } from "../../../../tools/seeded.js";
 import type { Bug } from "./bugs.js";
 import { Cluster } from "./cluster.js";
 
@@ -42,16 +43,15 @@ async function termsWithTwoLeaders(seed: number, bug?: Bug): Promise<number[]> {
   return [...led].flatMap(([term, ids]) => (ids.size > 1 ? term : []));
 }
 
-test("a vote counts after a power cut; if it were not synced, two members would lead in one term", async () => {
-  const seeds = Array.from({ length: 12 }, (_, i) => i + 1);
-  const terms: number[][] = [];
-  for (const seed of seeds) terms.push(await termsWithTwoLeaders(seed));
-  expect(terms.flat()).toEqual([]);
-  // With most seeds such a disk also damages the log, and the voter does not start any more.
-  // Which seeds spare it changes with the writes of the log.
-  let seed = 1;
-  const isFound = async () => (await termsWithTwoLeaders(seed, "votes before the sync").catch(() => [])).length > 0;
-  while (seed <= 200 && !(await isFound())) seed++;
-  expect(seed).toBeLessThanOrEqual(200);
-  expect(await termsWithTwoLeaders(seed)).toEqual([]);
-});
+/** With this seed, the faults come at the moment at which an unsynced vote is lost. */
+const revealingSeed = 3;
+
+test("a vote counts after a power cut", () =>
+  forEachSeed([1, 2, revealingSeed], 0.1, async (seed) => expect(await termsWithTwoLeaders(seed)).toEqual([])));
+
+// With most seeds such a disk also damages the log, so that the voter does not start any more.
+test("if a vote were not synced, two members would lead in one term", () =>
+  expectPlantedBugFound(revealingSeed, async (seed) => {
+    const terms = await termsWithTwoLeaders(seed, "votes before the sync").catch(() => []);
+    return terms.length > 0;
+  }));
