@@ -16,11 +16,13 @@ import { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
 import type { Machine } from "../../../packages/simulator/src/cluster/machine.js";
 import { lostJobs } from "../../../server/src/cluster/archive-check.js";
 import { damageIn } from "../../../server/src/cluster/damage.js";
+import { proving, requestedSeed } from "../../../tools/scale.js";
+import { forEachSeed } from "../../../tools/seeded.js";
 
-const seed = Number(process.env.CORVO_SEED ?? 1);
-/** A new cluster, and the next seed, after this many: a failure is soon repeated. */
-const perCluster = 10;
-const clusters = Math.ceil(Number(process.env.CORVO_DAMAGES ?? 30) / perCluster);
+/** Each seed has a new cluster and this many damaged files, so that a failure is quick to reproduce. */
+const damagesPerSeed = 8;
+
+const headerBytes = 4096;
 
 /** Three members with jobs, in virtual time. Their stores, Raft and engine are those of the server. */
 class Damaged {
@@ -75,7 +77,17 @@ class Damaged {
     }
   }
 
-  /** Damages one file of a stopped member. */
+  /** Truncates the log segment that a stopped member was writing, so that it loses acknowledged entries. */
+  async truncateActiveSegment({ disk }: Machine): Promise<string> {
+    const usedBytes = (path: string) => disk.contentOf(path).findLastIndex((byte) => byte !== 0) + 1;
+    // The segments after the active one are spares, which contain only their header.
+    const path = disk.files().findLast((one) => /^log\/.*\.seg$/.test(one) && usedBytes(one) > headerBytes)!;
+    const sizeBytes = headerBytes + this.cluster.world.rng.below(usedBytes(path) - headerBytes);
+    await this.cluster.world.await(disk.open(path, "write").then((file) => file.truncate(sizeBytes)));
+    return `${path} truncated to ${sizeBytes} bytes`;
+  }
+
+  /** Damages a random file of a stopped member. */
   damage({ disk }: Machine): string {
     const { rng } = this.cluster.world;
     const files = disk.files().filter((path) => disk.contentOf(path).length > 0);
@@ -160,21 +172,23 @@ class Damaged {
 }
 
 /** Resolves with the number of members that joined again. */
-async function run(core: WebAssembly.Module, from: number): Promise<number> {
-  const cluster = new Cluster({ seed: from, core, damagesSnapshots: true });
+async function run(core: WebAssembly.Module, seed: number): Promise<number> {
+  const cluster = new Cluster({ seed, core, damagesSnapshots: true });
   await cluster.form(3);
   const damaged = new Damaged(cluster);
   await damaged.work(60);
-  for (let i = 0; i < perCluster; i++) {
+  for (let i = 0; i < damagesPerSeed; i++) {
     await damaged.check();
     const victim = cluster.running[cluster.world.rng.below(3)];
     victim.end("kill");
-    const what = `seed ${from}, ${i + 1}: ${victim.name}: ${damaged.damage(victim)}`;
+    const isTruncation = i === 0;
+    const damage = isTruncation ? await damaged.truncateActiveSegment(victim) : damaged.damage(victim);
     try {
       await damaged.work(cluster.world.rng.below(10));
       await cluster.world.await(victim.start());
       await cluster.world.run(() => victim.fatal !== undefined, 3000);
       const fault = await cluster.world.await(damaged.fault(victim));
+      if (isTruncation) expect(String(fault)).toMatch(/LogDamaged.*the file has only \d+ of its \d+ bytes/);
       if (fault !== undefined) {
         if (damageIn(fault) === undefined) throw fault;
         await damaged.rejoin(victim);
@@ -182,20 +196,21 @@ async function run(core: WebAssembly.Module, from: number): Promise<number> {
       await damaged.work(10);
       await damaged.check();
     } catch (cause) {
-      throw new Error(
-        `${what}: ${(cause as Error).stack}\nCORVO_SEED=${from} CORVO_DAMAGES=${perCluster} npx vitest run ${place}`,
-        { cause },
-      );
+      throw new Error(`damage ${i + 1}, on ${victim.name}: ${damage}`, { cause });
     }
   }
   return damaged.rejoined;
 }
-const place = "conformance/test/cluster/damaged-files.test.ts";
 
-test(`${clusters * perCluster} damaged files of one member after the other: it goes on, or joins again, and no job is lost`, async () => {
+test("a member with a damaged file goes on or joins again, and no job is lost", async () => {
   const core = await WebAssembly.compile(readFileSync(coreUrl));
-  let rejoined = 0;
-  for (let i = 0; i < clusters; i++) rejoined += await run(core, seed + i);
-  console.log(`from CORVO_SEED=${seed}: ${clusters * perCluster} damages, ${rejoined} members joined again`);
-  expect(rejoined).toBeGreaterThan(clusters);
-}, 3_600_000);
+  const sum = { seeds: 0, damages: 0, rejoined: 0 };
+  await forEachSeed([1, 2], 1, async (seed) => {
+    sum.rejoined += await run(core, seed);
+    sum.damages += damagesPerSeed;
+    sum.seeds++;
+  });
+  if (proving) console.log("damaged files:", JSON.stringify(sum));
+  // Each seed has one truncation. The random damage must be noticed at times, too.
+  if (requestedSeed === undefined) expect(sum.rejoined).toBeGreaterThan(2 * sum.seeds);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { seededRandom } from "./exercise.js";
 import { assertEntries, readAll, sampleEntries, sampleEntry } from "./exercise-log-store.js";
 import type { HardState, LoggedEntry } from "./log-store.js";
@@ -48,8 +49,8 @@ async function runUntilPowerCut(
 }
 
 describe("segment log: power cut", () => {
-  for (const workload of [1, 2]) {
-    it(`keeps everything acknowledged when the power goes at any write, sync or rename (workload ${workload})`, async () => {
+  it("keeps everything acknowledged when the power goes at any write, sync or rename", async () => {
+    await forEachSeed([1], 0.25, async (workload) => {
       const whole = await made();
       const before = whole.changes;
       await runUntilPowerCut(whole, workload);
@@ -86,7 +87,7 @@ describe("segment log: power cut", () => {
         }
       }
     });
-  }
+  });
 
   it("a drop never outruns a roll: hard state and place are in what is left", async () => {
     for (const keep of ["none", "all", "random"] as const) {

@@ -38,6 +38,12 @@ const damages: [string, (disk: SimulatedDisk) => Promise<void> | void, RegExp][]
   ["the older snapshot", (disk) => disk.flipBit(older, 5000, 1), /renamed to .*damaged/],
 ];
 
+/** Returns the path of the last log segment that contains records. Those after it are spares. */
+function activeSegment(disk: SimulatedDisk): string {
+  const hasRecords = (path: string) => disk.contentOf(path).findLastIndex((byte) => byte !== 0) >= 4096;
+  return disk.files().findLast((path) => path.startsWith("log/") && hasRecords(path))!;
+}
+
 describe("verify", () => {
   it("repairs what can be repaired, says what it did, and the node starts with everything", async () => {
     for (const [what, damage, repair] of damages) {
@@ -91,13 +97,7 @@ describe("verify", () => {
 
   it("cuts a torn end, and only that", async () => {
     const { disk } = await lived(false);
-    const log = disk.files().filter((path) => path.startsWith("log/"));
-    const path = log.findLast((candidate) =>
-      disk
-        .contentOf(candidate)
-        .subarray(4096)
-        .some((byte) => byte !== 0),
-    )!;
+    const path = activeSegment(disk);
     const end = disk.contentOf(path).findLastIndex((byte) => byte !== 0);
     const damaged = disk.clone();
     damaged.flipBit(path, end, 0);
@@ -120,6 +120,28 @@ describe("verify", () => {
     expect(storage.found.log.cut).toBeUndefined();
     assertEntries(await readAll(storage.log), sampleEntries(1, 29, 1, 1000));
     await storage.close();
+  });
+
+  it.each([
+    ["between two records", 4096],
+    ["inside a record", 4096 + 500],
+    ["in the empty space after the last record", 16_383],
+  ])("reports an active log segment that was truncated %s, and does not repair it", async (_where, sizeBytes) => {
+    const { disk } = await lived(false);
+    const path = activeSegment(disk);
+    await (await disk.open(path, "write")).truncate(sizeBytes);
+    const changes = disk.changes;
+    const { problems, totals } = await verifyDataDirectory(disk, { repair: true });
+    expect(problems).toMatchObject([
+      {
+        path,
+        what: expect.stringContaining(`the file has only ${sizeBytes} of its 16384 bytes`),
+        lost: expect.stringContaining("they may have been acknowledged"),
+        next: expect.stringContaining("--durable=false"),
+      },
+    ]);
+    expect([totals.repaired, disk.changes]).toEqual([0, changes]);
+    await expect(open(disk)).rejects.toThrow("this is damage, not a torn write");
   });
 
   it("leaves alone what it cannot repair without losing something", async () => {
