@@ -9,8 +9,8 @@ const running = 1;
 const waitMsMax = 5_000;
 
 /**
- * Keeps `process.exit` from terminating a thread while it uses SQLite. If a statement fails in a thread that is being
- * terminated, better-sqlite3 cannot create the exception, and V8 aborts the process.
+ * Keeps `process.exit` from terminating a thread while it uses SQLite. A thread that is being terminated cannot run
+ * JavaScript, so its query no longer checks its time limit, and the process could not exit before the query has ended.
  */
 export class ExitGate {
   constructor(private readonly cells = new Int32Array(new SharedArrayBuffer(8))) {}

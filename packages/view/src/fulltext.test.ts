@@ -1,12 +1,12 @@
 import Database from "better-sqlite3";
 import { expect, test } from "vitest";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { findText, type Row } from "./fulltext.js";
 import { addTextFunctions, unescaped } from "./json-text.js";
 import { type Db, fact, makeIndexes, makeTables, setFact } from "./schema.js";
 import { TokenBlocks } from "./token-blocks.js";
 import { lowered } from "./token-set.js";
 
-const seeds = process.env.SEED === undefined ? [1, 2, 3, 4] : [Number(process.env.SEED)];
 /** Letters with and without case folding, separators, and characters that UTF-16 splits. */
 const letters = [
   "a",
@@ -59,8 +59,8 @@ function enterWords(db: Db, row: Row): void {
   );
 }
 
-for (const seed of seeds) {
-  test(`finds what a look at every job finds, whatever comes, goes, comes late and is made anew (seed ${seed})`, () => {
+test("finds what a look at every job finds, whatever comes, goes, comes late and is made anew", async () => {
+  await forEachSeed([1, 2], 0.25, (seed) => {
     const roll = dice(seed);
     const text = (max: number): string =>
       Array.from({ length: 1 + roll(max) }, () => letters[roll(letters.length)]).join("");
@@ -129,12 +129,12 @@ for (const seed of seeds) {
       const expected = words && newer.length + byWord.length > 0 ? [...newer, ...byWord.sort((a, b) => b - a)] : byText;
       expect(
         findText(db, query).map(({ seq }) => seq),
-        `${JSON.stringify(q)}; again: SEED=${seed} npx vitest run packages/view`,
+        JSON.stringify(q),
       ).toEqual(expected.slice(0, limit));
     }
     expect(blocks).toBeGreaterThan(2);
   });
-}
+});
 
 test("a text that is nowhere is answered without a look at a job, and a job's piece with a look at its block", () => {
   const db = made();

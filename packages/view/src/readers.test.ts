@@ -1,5 +1,5 @@
-import { systemClock } from "@corvo/protocol";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { ManualClock } from "@corvo/protocol";
+import { expect, it } from "vitest";
 import type { FromReader, ToReader } from "./messages.js";
 import { Readers, type Thread } from "./readers.js";
 import { TooSlow } from "./search.js";
@@ -35,14 +35,15 @@ const slow: FromReader = { type: "refused", why: "slow", error: "too slow" };
 
 function readers() {
   const threads: FakeThread[] = [];
-  const all = new Readers(systemClock, () => {
+  const clock = new ManualClock();
+  const all = new Readers(clock, () => {
     const thread = new FakeThread();
     threads.push(thread);
     return thread;
   });
   const ask = (client: string, q: string, isGone = () => false) =>
     all.ask({ ask: "fulltext", q, limit: 1, onlyQueues: undefined }, 5000, { client, isGone });
-  return { all, threads, ask, asked: () => threads.map((thread) => thread.asked) };
+  return { all, clock, threads, ask, asked: () => threads.map((thread) => thread.asked) };
 }
 
 it("clients take turns, however many queries one has", async () => {
@@ -105,31 +106,27 @@ it("a pause waits for running queries, and the next ones wait for it", async () 
 });
 
 it("a thread has more time for its first query, because it has to start", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const { all, threads, ask } = readers();
+  const { clock, all, threads, ask } = readers();
   const first = ask("acme", "a1");
-  vi.advanceTimersByTime(8000);
+  clock.advance(8000);
   await Promise.all([first, threads[0].finish()]);
   expect(threads[0].hasEnded).toBe(false);
   const second = ask("acme", "a2");
-  vi.advanceTimersByTime(8000);
+  clock.advance(8000);
   expect(threads[0].hasEnded).toBe(true);
   await Promise.all([expect(second).rejects.toThrow("stopping"), all.stop()]);
 });
 
 it("a quick query that does not answer loses its thread soon, and starts again as a long one", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const { threads, ask } = readers();
+  const { clock, threads, ask } = readers();
   await Promise.all([ask("acme", "a1"), threads[0].finish()]);
   const stuck = ask("acme", "a2");
-  vi.advanceTimersByTime(2250);
+  clock.advance(2250);
   expect(threads[0].hasEnded).toBe(true);
   await new Promise((resolve) => setImmediate(resolve));
   void ask("beta", "b1");
   expect(threads.slice(1).map((thread) => thread.asked)).toEqual(["a2", "b1"]);
   await threads[2].finish();
-  vi.advanceTimersByTime(17_000);
+  clock.advance(17_000);
   await expect(stuck).rejects.toBeInstanceOf(TooSlow);
 });

@@ -10,7 +10,7 @@ export interface ThreadData {
   ending: Int32Array;
 }
 
-/** A thread that uses SQLite. Use `end`, because `terminate` can abort the process (see `ExitGate`). */
+/** A thread that uses SQLite. Use `end`, because `terminate` lets a running query ignore its time limit (see `ExitGate`). */
 export class ViewThread extends Worker {
   private readonly ending: Int32Array;
   private readonly exited = new Promise<void>((resolve) => this.once("exit", () => resolve()));

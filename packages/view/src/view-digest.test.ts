@@ -1,5 +1,6 @@
 import Database from "better-sqlite3";
 import { expect, test } from "vitest";
+import { forEachSeed } from "../../../tools/seeded.js";
 import { Dice } from "../../engine/test/dice.js";
 import { Commands } from "../../engine/test/fuzz.js";
 import { Bench } from "../../engine/test/kit.js";
@@ -9,11 +10,9 @@ import { Searcher } from "./search.js";
 import { ViewStore } from "./store.js";
 import { placesOf } from "./token-blocks.js";
 
-const seeds = process.env.SEED === undefined ? [1, 2, 3, 4] : [Number(process.env.SEED)];
-
-for (const seed of seeds) {
-  // J19: a view that followed every change has the same digest as one that is rebuilt from the state.
-  test(`a view that follows random commands is the view that is made from the state (seed ${seed})`, () => {
+// J19: a view that followed every change has the same digest as one that is rebuilt from the state.
+test("a view that follows random commands is the view that is made from the state", async () => {
+  await forEachSeed([1], 0.25, (seed) => {
     const dice = new Dice(seed * 7919);
     const bench = new Bench({ viewFeed: true, archiveSegmentBytesMax: 20_000, requestIdsMax: 50, workersMax: 4 });
     const commands = new Commands(dice, 60);
@@ -40,9 +39,7 @@ for (const seed of seeds) {
       feed.begin();
       while (feed.packing) followed.apply(feed.pack(4000).chunks);
       expect(followed.index).toBe(bench.engine.appliedIndex);
-      expect(viewDigest(followed.db), `again: SEED=${seed} npx vitest run packages/view`).toBe(
-        viewDigest(made(bench).db),
-      );
+      expect(viewDigest(followed.db)).toBe(viewDigest(made(bench).db));
       compared++;
       while (followed.indexWords(100) || followed.tidy());
       indexed(followed);
@@ -64,7 +61,7 @@ for (const seed of seeds) {
     }
     expect(compared).toBe(6);
   });
-}
+});
 
 /** Jobs are found by their creation times, which may decrease. */
 function foundByTime(db: Database.Database, afterMs: number, spanMs: number): void {
