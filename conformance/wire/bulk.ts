@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   create,
   type DescMessage,
@@ -12,14 +11,13 @@ import * as pb from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { BulkCommand, BulkTaskRecord, Command } from "../../packages/simulator/src/model/command.js";
 import { same } from "../../packages/simulator/src/model-check.js";
 import { actionOf } from "../../packages/simulator/src/wire/bulk.js";
+import type { TestServer } from "../../server/test/harness.js";
 import type { Answer, Caller } from "./caller.js";
 
 type Bulk = Extract<Command, { verb: "bulk" | "bulkStart" }>;
 
 /** Small, so that lists have several pages. */
 const page = 3;
-const everyMs = 20;
-const deadlineMs = 60_000;
 
 /**
  * Whether the logged command can result from this call. Invalid IDs are not logged; the others are logged in their
@@ -57,22 +55,19 @@ export class BulkCounts {
 }
 
 /** Waits until all tasks have finished. Returns them, oldest first. */
-export async function readTasks(caller: Caller): Promise<BulkTaskRecord[]> {
-  for (const endMs = Date.now() + deadlineMs; ; await sleep(everyMs)) {
-    const { tasks } = await post(
-      caller,
-      "ListBulkTasks",
-      pb.ListBulkTasksRequestSchema,
-      {},
-      pb.ListBulkTasksResponseSchema,
-    );
-    if (tasks.every(({ status }) => status !== "running"))
-      return Promise.all(tasks.reverse().map((task) => recordOf(caller, task)));
-    if (Date.now() > endMs)
-      throw new Error(
-        `bulk tasks do not end: ${JSON.stringify(tasks.map(({ id, processed, total }) => [id, Number(processed), Number(total)]))}`,
-      );
-  }
+export async function readTasks(server: TestServer, caller: Caller): Promise<BulkTaskRecord[]> {
+  await server.idle();
+  const { tasks } = await post(
+    caller,
+    "ListBulkTasks",
+    pb.ListBulkTasksRequestSchema,
+    {},
+    pb.ListBulkTasksResponseSchema,
+  );
+  const running = tasks.find(({ status }) => status === "running");
+  if (running !== undefined)
+    throw new Error(`The bulk task ${running.id} has stopped after ${running.processed} of ${running.total} jobs.`);
+  return Promise.all(tasks.reverse().map((task) => recordOf(caller, task)));
 }
 
 async function recordOf(caller: Caller, task: pb.BulkTask): Promise<BulkTaskRecord> {

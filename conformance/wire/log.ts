@@ -20,7 +20,7 @@ export async function readLog(dir: string): Promise<Logged[]> {
   const storage = await openStorage({
     disk: nodeDisk(dir),
     random: random as never,
-    monotonicMs: () => performance.now(),
+    monotonicMs: () => 0,
     onFailure: () => {},
   });
   const entries: Logged[] = [];

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { slotJitterMs } from "@corvo/engine";
 import {
@@ -23,8 +22,8 @@ import { recordOf } from "./record.js";
 
 /** A fetch that finds nothing waits. It is aborted after this time. */
 const fetchDeadlineMs = 60;
-/** The clock of a program jumps by hours, a server's does not. Jumps up to this duration are waited for. */
-const waitMsMax = 25;
+/** The clock of a program jumps by up to days. The server's follows by at most this much, so that schedules stay few. */
+const advanceMsMax = 2000;
 
 interface Called {
   command: Command;
@@ -59,12 +58,12 @@ export async function runOverTheWire(
   model = new Model(),
 ): Promise<void> {
   const caller = new Caller(server.port);
-  const past = new LivePast(caller);
+  const past = new LivePast(server, caller);
   const called: Called[] = [];
-  for (const step of randomProgram(seed, steps)) await play(step, past, caller, called, seen);
+  for (const step of randomProgram(seed, steps)) await play(server, step, past, caller, called, seen);
   const before = await past.readAll();
   if (past.seen.length > 0) await past.readAhead();
-  const tasks = await readTasks(caller);
+  const tasks = await readTasks(server, caller);
   caller.close();
   await server.stop();
   compare(model, await readLog(server.dir), called, before, seen);
@@ -72,9 +71,16 @@ export async function runOverTheWire(
   seen.jobs += past.seen.length;
 }
 
-async function play(step: Step, past: LivePast, caller: Caller, called: Called[], seen: Seen): Promise<void> {
+async function play(
+  server: TestServer,
+  step: Step,
+  past: LivePast,
+  caller: Caller,
+  called: Called[],
+  seen: Seen,
+): Promise<void> {
   const { move } = step;
-  if ("byMs" in move && move.byMs > 0) await sleep(Math.min(waitMsMax, move.byMs));
+  if ("byMs" in move && move.byMs > 0) await server.advance(Math.min(advanceMsMax, move.byMs));
   await past.refresh();
   for (const wish of step.specs) {
     if (wish.do === "slots" || wish.do === "bulkStep") continue; // the server does both itself
@@ -85,12 +91,24 @@ async function play(step: Step, past: LivePast, caller: Caller, called: Called[]
       continue;
     }
     const fetches = command.verb === "fetch" || command.verb === "fetchBatch" || command.verb === "lifecycle";
-    const answer = await caller.call(command, fetches ? fetchDeadlineMs : 10_000);
+    const answering = caller.call(command, fetches ? fetchDeadlineMs : 10_000);
+    if (fetches) await passDeadline(server, answering, server.whenFetchesWait(), fetchDeadlineMs);
+    const answer = await answering;
     if (command.requestId && wish.do !== "again") past.sent.push(command);
     called.push({ command, answer });
     seen.calls++;
     if ("outcome" in answer) past.learn(answer.outcome);
   }
+}
+
+/** Moves the server's clock past the deadline of a call if the call begins to wait before it is answered. */
+async function passDeadline(
+  server: TestServer,
+  answer: Promise<unknown>,
+  waits: Promise<void>,
+  deadlineMs: number,
+): Promise<void> {
+  if (await Promise.race([answer.then(() => false), waits.then(() => true)])) await server.advance(deadlineMs);
 }
 
 /** Over RPC, a result is never absent. */
@@ -110,10 +128,13 @@ class LivePast implements Past {
   /** Highest log index that this session received. */
   private toldIndex = 0;
 
-  constructor(private readonly caller: Caller) {}
+  constructor(
+    private readonly server: TestServer,
+    private readonly caller: Caller,
+  ) {}
 
   get nowMs(): number {
-    return Date.now();
+    return this.server.clock.nowMs();
   }
 
   learn(outcome: Outcome): void {
@@ -143,7 +164,10 @@ class LivePast implements Past {
 
   /** J16: a read that asks for a later index does not return older data. */
   async readAhead(): Promise<void> {
-    const answer = await this.read(BigInt(this.toldIndex + 1_000), 200);
+    const deadlineMs = 199;
+    const answering = this.read(BigInt(this.toldIndex + 1_000), deadlineMs);
+    await passDeadline(this.server, answering, this.server.clock.whenTimerIsSet(deadlineMs), deadlineMs);
+    const answer = await answering;
     if (typeof answer !== "string")
       throw new Error(`J16: a read that wants entry ${this.toldIndex + 1_000} was answered at ${answer.logIndex}`);
   }

@@ -1,40 +1,28 @@
 import { expect, test } from "vitest";
 import { Model } from "../../packages/simulator/src/model/model.js";
 import { serve } from "../../server/test/harness.js";
+import { proving, requestedSeed } from "../../tools/scale.js";
+import { forEachSeed } from "../../tools/seeded.js";
 import { nothingSeen, runOverTheWire } from "./over-the-wire.js";
 
-const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1000;
-const steps = Number(process.env.CORVO_STEPS ?? 60);
-const programs = 3;
+const steps = 60;
+const fixedSeeds = [
+  1, 2,
+  // It found that a forged job ID displaced the real one in a bulk action. The generator has changed since, so the
+  // regression test is in server/test/bulk.test.ts.
+  772_011,
+];
+// Without the last flag, a frame that finds no job would pause on a clock that stands still.
+const startServer = () => serve({ durable: "false", "snapshot-threshold": "1000000", "idle-fetch-sleep": "0s" });
 
-/**
- * Runs the random programs of the model check over RPC. With CORVO_SEED: only that one. With CORVO_PROVE_SECONDS: for
- * that time.
- */
-test("a live server answers random programs as the model does", { timeout: proveMs + 600_000 }, async () => {
-  const given = process.env.CORVO_SEED;
-  const first = Number(given ?? process.env.CORVO_FROM_SEED ?? (proveMs > 0 ? Date.now() % 1_000_000_000 : 1));
-  const endMs = Date.now() + proveMs;
+/** Runs the random programs of the model check over RPC. */
+test("a live server answers random programs as the model does", async () => {
   const seen = nothingSeen();
-  for (let seed = first; given ? seed === first : seed < first + programs || Date.now() < endMs; seed++) {
-    const server = await serve({ durable: "false", "snapshot-threshold": "1000000" });
-    try {
-      await runOverTheWire(server, seed, steps, seen);
-    } catch (cause) {
-      throw new Error(
-        `CORVO_SEED=${seed} CORVO_STEPS=${steps} npx vitest run conformance/wire\n${(cause as Error).message}`,
-        { cause },
-      );
-    }
-  }
-  if (given) return;
+  await forEachSeed(fixedSeeds, 1, async (seed) => runOverTheWire(await startServer(), seed, steps, seen));
+  if (requestedSeed !== undefined) return;
   const { outcomes, ...totals } = seen;
-  if (proveMs > 0)
-    console.log(
-      `from CORVO_SEED=${first}:`,
-      JSON.stringify(totals),
-      JSON.stringify(Object.fromEntries([...outcomes].sort())),
-    );
+  if (proving)
+    console.log("programs over RPC:", JSON.stringify({ ...totals, ...Object.fromEntries([...outcomes].sort()) }));
   expect([...seen.skipped].filter((verb) => !["leadership", "tick"].includes(verb))).toEqual([]);
   expect(seen.compared).toBeGreaterThan(seen.calls / 3);
   for (const kind of ["enqueue enqueued", "fetch fetched", "lifecycle frame", "ack refused", "heartbeat beaten"])
@@ -49,6 +37,5 @@ test("a server that counted attempts otherwise would be found out", async () => 
     for (const job of model.state.jobs.values()) if (job.attempt === 1) job.attempt = 2;
     return outcome;
   };
-  const server = await serve({ durable: "false", "snapshot-threshold": "1000000" });
-  await expect(runOverTheWire(server, 1, 60, nothingSeen(), model)).rejects.toThrow(/attempt/);
+  await expect(runOverTheWire(await startServer(), 1, steps, nothingSeen(), model)).rejects.toThrow(/attempt/);
 });
