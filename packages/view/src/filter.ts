@@ -102,8 +102,9 @@ export function planFilter(
     ? [...new Set(filter.states.map((name) => stateNumbers.get(name)))].filter((n) => n !== undefined)
     : allStates;
   const chosen = chosenQueues(filter, queues);
-  if (states.length === 0 || chosen?.length === 0) return nothing;
+  // This comes before any return, so that an invalid condition is an error even if no job can match.
   const rest = conditions(filter);
+  if (states.length === 0 || chosen?.length === 0) return nothing;
   if (filter.createdAfter !== undefined || filter.createdBefore !== undefined || filter.idPrefix) {
     const range = createdRange(filter);
     const { low, high, exact } = seqRange(range.after, range.before);
