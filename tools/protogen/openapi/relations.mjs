@@ -67,8 +67,17 @@ const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFil
 
 const revises = { properties: { revise: { const: true } }, required: ["revise"] };
 
+const hasArtifacts = { properties: { artifacts: { type: "array", minItems: 1 } }, required: ["artifacts"] };
+/** An ack completes its job unless its status is one of these. `ack_status` counts only without an `agent_status`. */
+const notUnfinished = { not: { enum: ["continue", "hold"] } };
+const completes = {
+  properties: { agent_status: notUnfinished },
+  anyOf: [given("agent_status"), { properties: { ack_status: notUnfinished } }],
+};
+
 export const relations = {
   EnqueueRequest: [whenGiven("ending", { properties: ended }), whenGiven("scheduled_at", { properties: undelayed })],
+  AckRequest: [implies(hasArtifacts, completes)],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
