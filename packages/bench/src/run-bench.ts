@@ -33,18 +33,29 @@ Examples:
 The whole table with this machine's ceilings beside it: npm run bench (in a checkout).
 `;
 
+/** Where the benchmark prints. */
+export interface Output {
+  stdout(text: string): void;
+  stderr(text: string): void;
+}
+
+const processOutput: Output = {
+  stdout: (text) => void process.stdout.write(text),
+  stderr: (text) => void process.stderr.write(text),
+};
+
 /** `corvo bench`. Returns the exit code: 0 if every job was confirmed, 2 for invalid flags, otherwise 1. */
-export async function runBench(argv: readonly string[]): Promise<number> {
+export async function runBench(argv: readonly string[], output = processOutput): Promise<number> {
   let options: BenchOptions & { json: boolean };
   try {
-    const read = readOptions(argv);
+    const read = readOptions(argv, output);
     if (!read) {
-      process.stdout.write(help);
+      output.stdout(help);
       return 0;
     }
     options = read;
   } catch (cause) {
-    process.stderr.write(`error: ${(cause as Error).message}\nhint:  corvo bench --help\n`);
+    output.stderr(`error: ${(cause as Error).message}\nhint:  corvo bench --help\n`);
     return 2;
   }
   try {
@@ -53,15 +64,15 @@ export async function runBench(argv: readonly string[]): Promise<number> {
       return 0;
     }
     const report = await bench(options);
-    if (options.json) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
+    if (options.json) output.stdout(`${JSON.stringify(report, null, 2)}\n`);
     return 0;
   } catch (cause) {
-    process.stderr.write(`error: ${(cause as Error).message}\n`);
+    output.stderr(`error: ${(cause as Error).message}\n`);
     return 1;
   }
 }
 
-function readOptions(argv: readonly string[]): (BenchOptions & { json: boolean }) | undefined {
+function readOptions(argv: readonly string[], output: Output): (BenchOptions & { json: boolean }) | undefined {
   const text = { type: "string" } as const;
   const yes = { type: "boolean" } as const;
   const { values } = parseArgs({
@@ -117,7 +128,7 @@ function readOptions(argv: readonly string[]): (BenchOptions & { json: boolean }
     save: values.save ?? "",
     compare: values.compare ?? "",
     compareWith: values.with ?? "",
-    say: (line) => void (json ? process.stderr : process.stdout).write(`${line}\n`),
+    say: (line) => output[json ? "stderr" : "stdout"](`${line}\n`),
     json,
   };
 }

@@ -12,6 +12,7 @@ export const bench: CommandSpec = {
     const { runBench } = await session.io.load.bench();
     const { server = session.io.env.CORVO_SERVER, apiKey } = session.flags;
     // Placed before its own flags, of which the last one wins.
-    return await runBench([...(server ? ["--server", server] : []), ...(apiKey ? ["--api-key", apiKey] : []), ...args]);
+    const connection = [...(server ? ["--server", server] : []), ...(apiKey ? ["--api-key", apiKey] : [])];
+    return await runBench([...connection, ...args], session.io);
   },
 };
