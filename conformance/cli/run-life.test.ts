@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
+import { serve, temporaryDirectory } from "../../server/test/harness.js";
 import { RunTools, runs, until } from "./run-tools.js";
 
 const tools = new RunTools();
@@ -38,7 +39,7 @@ test("a program that does not finish in time is ended, and its job given back wi
   expect(await jobIs(id)).toMatchObject({ state: "pending", attempt: 0 });
 });
 
-test("a program that does not hear SIGTERM is ended by SIGKILL", { timeout: 30_000 }, async () => {
+test("a program that does not hear SIGTERM is ended by SIGKILL", async () => {
   const id = await added("deaf");
   const stop = new AbortController();
   const deaf = script("deaf.sh", `trap '' TERM\ntouch ${folder}/deaf\nwhile :; do sleep 0.05; done`);
@@ -61,9 +62,7 @@ test("a job that is cancelled ends its program with the next heartbeat, and the 
   expect(await jobIs(id)).toMatchObject({ state: "cancelled" });
 });
 
-test("it is listed before its first job, obeys quiet, resume and stop, and is forgotten when it leaves", {
-  timeout: 60_000,
-}, async () => {
+test("it is listed before its first job, obeys quiet, resume and stop, and is forgotten when it leaves", async () => {
   let said = "";
   const running = corvo("run -q orders -c 3 --lease 3s --worker w-run -- cat", { onError: (text) => (said = text) });
   const row = async () =>
@@ -91,10 +90,7 @@ test("it is listed before its first job, obeys quiet, resume and stop, and is fo
   expect((await row())?.order ?? "").toBe("");
 });
 
-test("a server that goes away and comes back: the program is not disturbed, and its job is acknowledged once", {
-  timeout: 60_000,
-}, async () => {
-  const { serve, temporaryDirectory } = await import("../../server/test/harness.js");
+test("a server that goes away and comes back: the program is not disturbed, and its job is acknowledged once", async () => {
   const dir = temporaryDirectory();
   const bind = `127.0.0.1:${await freePort()}`;
   const before = await serve({ bind }, dir);
@@ -112,9 +108,7 @@ test("a server that goes away and comes back: the program is not disturbed, and 
   expect((await after.rest.get(`jobs/${id}`)).json).toMatchObject({ state: "completed", attempt: 1, result: "whole" });
 });
 
-test("kill -9: its programs end with it, the job is delivered again, and the fence keeps the old one out", {
-  timeout: 60_000,
-}, async () => {
+test("kill -9: its programs end with it, the job is delivered again, and the fence keeps the old one out", async () => {
   const id = await added("killed", { max_retries: 5 });
   // The child of a script must end too, even if it ignores SIGTERM. A program is guarded when its input arrives.
   const stay = script(
@@ -133,6 +127,8 @@ test("kill -9: its programs end with it, the job is delivered again, and the fen
   await gone;
   await until(() => !runs(script1) && !runs(script2));
 
+  await tools.server.advance(3001); // The lease expires.
+  await tools.server.advance(60_000); // The delay before the next attempt passes.
   const next = (await tools.server.rest.post("fetch", { queues: ["killed"], worker_id: "w2", timeout: 60 })).json;
   expect(next).toMatchObject({ job_id: id, attempt: 2 });
   expect(next.fence).toBeGreaterThan(fence);

@@ -7,7 +7,6 @@ import type { Values, World } from "../rest/row.js";
 import { deeply, filled } from "../rest/run-rows.js";
 import { fault, type Shape } from "../rest/shape.js";
 import { compareOrWrite } from "../status/compare.js";
-import { notYet } from "./not-yet.js";
 import type { CliCase, CliRow } from "./row.js";
 import { cliSections } from "./rows.js";
 
@@ -30,13 +29,14 @@ test.each(cliSections)("every row of “$title” does as specified, or does not
   let queues = 0;
   const world: World = {
     servers: { open: server.rest, guarded: server.rest },
+    server,
     rest: server.rest,
     queue: () => `cli.${title.slice(0, 2).toLowerCase()}.${++queues}`,
   };
   const all: Ran[] = [];
   for (const row of rows) for (const each of row.cases) all.push(await runOne(row, each, world));
   ran.set(title, all);
-  const wrong = all.filter(({ verdict, case: { line } }) => verdict === "differs" && !notYet.has(line));
+  const wrong = all.filter(({ verdict }) => verdict === "differs");
   expect(wrong.map(({ case: { line }, fault }) => `corvo ${line}: ${fault}`)).toEqual([]);
 });
 

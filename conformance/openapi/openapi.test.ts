@@ -1,37 +1,135 @@
-import { join } from "node:path";
-import { expect, it } from "vitest";
-import { temporaryDirectory } from "../../server/test/harness.js";
-import { startProcess } from "../../server/test/process.js";
-import { Rest } from "../../server/test/rest.js";
-import { prepare, test } from "./tester.js";
+// Compares the server with its OpenAPI document. Each operation gets a generated request, which it must accept, and
+// copies of that request with one invalid field each, which it must reject. A proof also runs Schemathesis.
+import { readFileSync } from "node:fs";
+import fc from "fast-check";
+import { beforeAll, expect, test } from "vitest";
+import { serve, type TestServer } from "../../server/test/harness.js";
+import type { Answer } from "../../server/test/rest.js";
+import { seeds } from "../../tools/scale.js";
+import { type Described, OpenApi } from "../rest/openapi.js";
+import { fieldsOf, type Schema, validValues, valuesBeyondLimits } from "./generate.js";
 
-const seconds = process.env.CORVO_PROVE_SECONDS;
-const seed = process.env.CORVO_SEED ?? "1";
+const document = JSON.parse(readFileSync(new URL("../../gen/openapi/openapi.json", import.meta.url), "utf8"));
+const api = new OpenApi(document);
 
-it("the server does what its OpenAPI document says", async ({ skip }) => {
-  try {
-    await prepare();
-  } catch (cause) {
-    if (process.env.CI === "true") throw cause;
-    const why = `Schemathesis could not be installed from PyPI, so the OpenAPI document is not compared with the server: ${(cause as Error).message}`;
-    console.warn(why);
-    return skip(why);
-  }
-  const dir = temporaryDirectory();
-  // A fetch of very many jobs would use up the rate limit, for a time that depends on the machine.
-  const server = await startProcess(join(dir, "data"), { "rate-limit-enabled": "false" });
-  const rest = new Rest(server.port);
-  const { json } = await rest.post("auth/keys", { name: "tester", role: "admin" });
-  const { passed, report } = await test({
-    url: server.url,
-    apiKey: json.api_key,
-    keyHash: json.key_hash,
-    dir,
-    seed,
-    cases: seconds === undefined ? 5 : 50,
-    seconds: seconds === undefined ? undefined : Number(seconds),
+type Fields = Record<string, unknown>;
+interface Request {
+  path: Fields;
+  query: Fields;
+  body?: unknown;
+}
+
+/** The server would connect to a random address, and wait for a random log index. */
+const closedPort = "127.0.0.1:1";
+const overrides = {
+  addr: closedPort,
+  url: `https://${closedPort}/`,
+  callback_url: `https://${closedPort}/`,
+  oidc_issuer_url: `https://${closedPort}/`,
+  min_index: 1,
+};
+
+let server: TestServer;
+let headers: Record<string, string>;
+beforeAll(async () => {
+  server = await serve({ "rate-limit-enabled": "false" });
+  headers = { "x-api-key": (await server.rest.post("auth/keys", { name: "tester", role: "admin" })).json.api_key };
+});
+
+test("the server serves the generated document", async () => {
+  expect((await server.rest.get("/openapi.json")).json.paths).toEqual(document.paths);
+});
+
+// The body of a restore is a backup, which has no schema.
+const operations = api.operations.filter(({ template }) => template !== "/api/v1/admin/restore");
+
+test.each(operations)("$method $template accepts a valid request and rejects invalid ones", async (described) => {
+  // Seed 1 found a rule for acks that the document lacked, and seed 2 a search that accepted an invalid `payload_jq`.
+  for (const seed of seeds([1, 2], 0.5 / operations.length)) await checkOperation(described, seed);
+});
+
+async function checkOperation(described: Described, seed: number): Promise<void> {
+  const bodySchema = described.operation.requestBody?.content["application/json"]?.schema;
+  const querySchema = parameters(described, "query");
+  const requests = fc.record({
+    path: validValues(api, parameters(described, "path"), overrides).filter(isRoutable),
+    query: validValues(api, querySchema, overrides),
+    body: bodySchema ? validValues(api, bodySchema, overrides) : fc.constant(undefined),
   });
-  expect(passed, `seed ${seed}\n${report}`).toBe(true);
-  expect((await rest.get("auth/keys", { "x-api-key": json.api_key })).status).toBe(200);
-  expect(await server.signal("SIGTERM")).toBe(0);
-}, 100_000_000);
+  const [valid] = fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 }) as Request[];
+
+  const faults: string[] = [];
+  const check = async (request: Request, isExpected: (answer: Answer) => boolean, what: string): Promise<void> => {
+    const path = pathOf(described, request);
+    const answer = await send(described.method, path, request.body);
+    if (!isExpected(answer)) faults.push(`${what.slice(0, 200)} got ${answer.status} ${answer.text.slice(0, 200)}`);
+    faults.push(...api.faults(described.method, path, request.body, answer));
+  };
+  await check(valid, (answer) => isAccepted(described, answer), "the valid request");
+  for (const [part, schema] of [
+    ["query", querySchema],
+    ["body", bodySchema],
+  ] as const)
+    for (const [name, value] of schema ? invalidFields(schema, valid[part] as Fields, part) : []) {
+      const request = { ...valid, [part]: { ...(valid[part] as Fields), [name]: value } };
+      await check(request, ({ status }) => status === 400, `${name} = ${JSON.stringify(value)}`);
+    }
+  expect(faults, `CORVO_SEED=${seed} generated ${JSON.stringify(valid)}`).toEqual([]);
+}
+
+/** Returns the parameters of an operation as the schema of an object. */
+function parameters({ operation }: Described, place: "path" | "query"): Schema {
+  const all = (operation.parameters ?? []).filter((parameter) => parameter.in === place);
+  return {
+    type: "object",
+    properties: Object.fromEntries(all.map(({ name, schema }) => [name, schema])),
+    required: all.filter(({ required }) => required).map(({ name }) => name),
+  };
+}
+
+/** These values of a path parameter would lead to another route. */
+const isRoutable = (path: unknown): boolean =>
+  Object.values(path as Fields).every((value) => !/^\.{0,2}$|\//.test(String(value)));
+
+/** Yields each field with each value that makes the request invalid. Undefined leaves out a required field. */
+function* invalidFields(schema: Schema, valid: Fields, part: "query" | "body"): Generator<[string, unknown]> {
+  for (const [name, field] of Object.entries(fieldsOf(api, schema)))
+    for (const value of [undefined, ...valuesBeyondLimits(api, field)]) {
+      // A query has only strings, so it cannot hold a value of another type.
+      if (part === "query" && (typeof value === "object" || value === true)) continue;
+      if (!api.accepts(schema, { ...valid, [name]: value })) yield [name, value];
+    }
+}
+
+function pathOf({ template }: Described, { path, query }: Request): string {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined);
+  const search = new URLSearchParams(given.flatMap(([name, value]) => [value].flat().map((one) => [name, `${one}`])));
+  return `${template.replaceAll(/\{(\w+)\}/g, (_, name) => encodeURIComponent(String(path[name])))}?${search}`;
+}
+
+/** Sends a request. If it is a fetch that waits for a job, this lets its wait expire. */
+async function send(method: string, path: string, body: unknown): Promise<Answer> {
+  const answer = server.rest.call(method, path, body === undefined ? undefined : JSON.stringify(body), headers);
+  if (!path.startsWith("/api/v1/fetch")) return await answer;
+  const waits = await Promise.race([answer.then(() => false), server.whenFetchesWait().then(() => true)]);
+  if (waits) await server.advance(24 * 60 * 60 * 1000);
+  return await answer;
+}
+
+/** Reports whether the server took a request as valid. It may still fail, for example because its job does not exist. */
+function isAccepted({ template }: Described, { status, json }: Answer): boolean {
+  // Sign-in checks the credential in the body, which is random.
+  if (status === 401 || status === 403) return /^\/api\/v1\/auth\/(session|provider)/.test(template);
+  if (status !== 400) return status < 500;
+  return errorsOfValidRequests.some((pattern) => pattern.test(`${json.code} ${json.error}`));
+}
+
+/** `hooks.py` has the same exceptions for Schemathesis. */
+const errorsOfValidRequests = [
+  // The methods of Corvo 0.3 respond with 400 instead of 404 or 409, as their clients expect.
+  /^(?!PARSE|VALIDATION)\w+_ERROR .*(not found|not active|cannot be \w+ from|is not an agent job|does not have this name)/,
+  // Whether a node can join depends on the network.
+  /^JOIN_ERROR /,
+  // JSON Schema cannot compare two fields, or two parameters.
+  /(the queue of the first chain step must be the queue of the job|name or cron is required)$/,
+];

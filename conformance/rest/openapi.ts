@@ -3,10 +3,11 @@ import type { Answer } from "../../server/test/rest.js";
 
 type Json = { [name: string]: unknown };
 interface Operation {
+  parameters?: { name: string; in: string; required?: boolean; schema: Json }[];
   requestBody?: { required?: boolean; content: Record<string, { schema?: Json }> };
   responses: Record<string, Json>;
 }
-interface Described {
+export interface Described {
   method: string;
   template: string;
   pattern: RegExp;
@@ -15,7 +16,7 @@ interface Described {
 
 /** Checks requests and responses against the OpenAPI document of the server. */
 export class OpenApi {
-  private readonly operations: Described[] = [];
+  readonly operations: Described[] = [];
   private readonly checks = new Map<string, ValidateFunction>();
   private readonly ajv: Ajv2020;
   /** `GET /api/v1/queues`: operations that were tested. */
@@ -31,12 +32,20 @@ export class OpenApi {
     }
     // `/ack/batch` before `/ack/{job_id}`.
     this.operations.sort((a, b) => a.template.split("{").length - b.template.split("{").length);
-    this.ajv = new Ajv2020({ strict: false, validateFormats: true, allErrors: false });
+    this.ajv = new Ajv2020({
+      strict: false,
+      validateFormats: true,
+      allErrors: false,
+      inlineRefs: false,
+      code: { optimize: false },
+    });
     this.ajv.addFormat("int32", { type: "number", validate: Number.isInteger });
     this.ajv.addFormat("int64", { type: "number", validate: Number.isInteger });
     for (const name of ["uint32", "uint64"])
       this.ajv.addFormat(name, { type: "number", validate: (value: number) => Number.isInteger(value) && value >= 0 });
     for (const name of ["float", "double"]) this.ajv.addFormat(name, { type: "number", validate: () => true });
+    for (const name of ["cron", "timezone"]) this.ajv.addFormat(name, true);
+    this.ajv.addFormat("date", /^\d{4}-\d\d-\d\d$/);
     this.ajv.addFormat("byte", /^[A-Za-z0-9+/]*=*$/);
     this.ajv.addFormat(
       "date-time",
@@ -72,7 +81,7 @@ export class OpenApi {
     const asked = found.operation.requestBody?.content["application/json"]?.schema;
     if (asked && answer.status < 400 && typeof body === "object")
       faults.push(...this.differs(`${name} request`, asked, withoutNulls(body), "api"));
-    const response = this.resolved(
+    const response = this.resolve<Json | undefined>(
       found.operation.responses[String(answer.status)] ?? found.operation.responses.default,
     );
     if (!response) return [...faults, `${name} answers ${answer.status}, which is not described`];
@@ -88,29 +97,37 @@ export class OpenApi {
     return faults;
   }
 
-  private differs(what: string, schema: Json, value: unknown, root: string): string[] {
-    let check = this.checks.get(what);
-    if (!check) {
-      const text = JSON.stringify(root === "closed" ? closed(schema) : schema).replaceAll(
-        '"#/components/',
-        `"${root}#/components/`,
-      );
-      check = this.ajv.compile(JSON.parse(text));
-      this.checks.set(what, check);
-    }
+  /** Reports whether a value is valid for a schema of the document. */
+  accepts(schema: object, value: unknown): boolean {
+    return this.validator(schema as Json, "api")(value);
+  }
+
+  /** Returns what a `$ref` refers to. Any other node is returned as it is. */
+  resolve<T>(node: T): T {
+    const reference = (node as Json | undefined)?.$ref;
+    if (typeof reference !== "string") return node;
+    const [, ...names] = reference.split("/");
+    return names.reduce((at, name) => at[name] as Json, this.document) as T;
+  }
+
+  private differs(what: string, schema: Json, value: unknown, root: Root): string[] {
+    const check = this.validator(schema, root);
     if (check(value)) return [];
     const { instancePath, message, params } = check.errors?.[0] ?? {};
     return [`${what}: ${instancePath || "body"} ${message} ${JSON.stringify(params)}`];
   }
 
-  private resolved(node: Json | undefined): Json | undefined {
-    if (typeof node?.$ref !== "string") return node;
-    return node.$ref
-      .split("/")
-      .slice(1)
-      .reduce<Json | undefined>((at, name) => at?.[name] as Json | undefined, this.document);
+  private validator(schema: Json, root: Root): ValidateFunction {
+    const json = JSON.stringify(root === "closed" ? closed(schema) : schema);
+    const text = json.replaceAll('"#/components/', `"${root}#/components/`);
+    const check = this.checks.get(text) ?? this.ajv.compile(JSON.parse(text));
+    this.checks.set(text, check);
+    return check;
   }
 }
+
+/** The schemas as the document has them, or with undocumented fields forbidden. */
+type Root = "api" | "closed";
 
 /** The document itself and its page have no schema; neither have event streams. */
 const notDescribed = /^\/(openapi\.json|docs|ui|debug)|^\/api\/v1\/(events|bulk\/[^/]+\/progress)$/;

@@ -1,3 +1,4 @@
+import type { TestServer } from "../../server/test/harness.js";
 import type { Rest } from "../../server/test/rest.js";
 import type { Shape } from "./shape.js";
 
@@ -26,6 +27,8 @@ export interface Case {
   on?: keyof World["servers"];
   /** Reads only the head and the first bytes, because the response does not end. */
   stream?: boolean;
+  /** The request is a fetch that finds no job, and responds after this many milliseconds. */
+  waitsMs?: number;
   status: number;
   /** Error code. */
   code?: string;
@@ -40,6 +43,8 @@ export interface Case {
 
 export interface World {
   servers: { open: Rest; guarded: Rest };
+  /** The server without authentication, and its client. */
+  server: TestServer;
   rest: Rest;
   /** A queue name that no other case uses. */
   queue(): string;

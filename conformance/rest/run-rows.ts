@@ -33,9 +33,12 @@ async function runCase(row: Row, each: Case, world: World, look: Look | undefine
     const body = typeof each.body === "string" ? filled(each.body, values) : deeply(each.body, values);
     const rest = world.servers[each.on ?? "open"];
     const headers = deeply(each.headers ?? {}, values) as Record<string, string>;
-    answer = each.stream
-      ? await firstBytes(rest, row.method, path, headers)
-      : await rest.call(row.method, path, body, headers);
+    const sent = each.stream ? firstBytes(rest, row.method, path, headers) : rest.call(row.method, path, body, headers);
+    if (each.waitsMs !== undefined) {
+      await world.server.whenFetchesWait();
+      await world.server.advance(each.waitsMs);
+    }
+    answer = await sent;
     look?.(row.method, path, body, answer);
   } catch (error) {
     return {
@@ -105,15 +108,13 @@ function told(answer: Answer, values: Values): string {
   return `${answer.status}${code}${text.replaceAll(/\s+/g, " ")}`;
 }
 
-/** The head and the first part of a response that does not end; 5 s at most. */
+/** The head and the first part of a response that does not end. */
 function firstBytes(rest: Rest, method: string, path: string, headers: Record<string, string>): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const call = request({ host: "127.0.0.1", port: rest.port, path, method, headers });
-    const timer = setTimeout(() => call.destroy(new Error("nothing came within 5 s")), 5000);
     call.once("error", reject);
     call.once("response", (response) => {
       response.once("data", (chunk: Buffer) => {
-        clearTimeout(timer);
         const text = chunk.toString();
         resolve({ status: response.statusCode ?? 0, headers: response.headers, text, json: undefined });
         call.off("error", reject);
@@ -121,7 +122,6 @@ function firstBytes(rest: Rest, method: string, path: string, headers: Record<st
         call.destroy();
       });
       response.once("end", () => {
-        clearTimeout(timer);
         resolve({ status: response.statusCode ?? 0, headers: response.headers, text: "", json: undefined });
       });
     });

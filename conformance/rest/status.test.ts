@@ -1,7 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../server/test/harness.js";
 import { compareOrWrite } from "../status/compare.js";
-import { notYet, notYetRoutes } from "./not-yet.js";
 import { OpenApi } from "./openapi.js";
 import { sections } from "./rows.js";
 import { password } from "./rows-auth.js";
@@ -15,7 +14,7 @@ let guarded: TestServer;
 beforeAll(async () => {
   open = await serve();
   openApi = new OpenApi((await open.rest.get("/openapi.json")).json);
-  guarded = await serve({ "admin-password": password }).catch(() => open);
+  guarded = await serve({ "admin-password": password });
 });
 
 const nameOf = ({ row, case: each }: Outcome): string => `${row.method} ${row.path}, ${each.what}`;
@@ -27,6 +26,7 @@ test.each(sections)(
     let queues = 0;
     const world = {
       servers: { open: open.rest, guarded: guarded.rest },
+      server: open,
       rest: open.rest,
       queue: () => `${title.slice(0, 2).toLowerCase()}.${++queues}`,
     };
@@ -34,7 +34,7 @@ test.each(sections)(
       for (const fault of openApi.faults(method, path, body, answer)) undescribed.set(fault, path);
     });
     outcomes.set(title, ran);
-    const wrong = ran.filter((outcome) => outcome.verdict === "differs" && !notYet.has(nameOf(outcome)));
+    const wrong = ran.filter((outcome) => outcome.verdict === "differs");
     expect(wrong.map((outcome) => `${nameOf(outcome)}: ${outcome.fault}`)).toEqual([]);
   },
 );
@@ -44,7 +44,7 @@ test("requests that are accepted and all answers are as the OpenAPI description 
 });
 
 test("every route of the OpenAPI description was reached", () => {
-  expect(openApi.unreached.filter((name) => !notYetRoutes.has(name))).toEqual([]);
+  expect(openApi.unreached).toEqual([]);
 });
 
 test("docs/rest-status.md says how every row answers", () => {

@@ -10,7 +10,7 @@ const venv = fileURLToPath(new URL("../../node_modules/.cache/schemathesis", imp
 const exec = promisify(execFile);
 
 /** Installs Schemathesis from PyPI, once per version of requirements.txt. Throws if PyPI is not reachable. */
-export async function prepare(): Promise<void> {
+export async function installSchemathesis(): Promise<void> {
   const installed = join(venv, "requirements.txt");
   if (existsSync(installed) && readFileSync(installed, "utf8") === readFileSync(requirements, "utf8")) return;
   rmSync(venv, { recursive: true, force: true });
@@ -27,54 +27,28 @@ export interface Run {
   keyHash: string;
   /** An empty directory for its output. */
   dir: string;
-  seed: string;
-  /** Random cases per operation, in addition to those at the limits of its fields. */
-  cases: number;
-  /**
-   * Continues with random cases for this time, also with values from responses. Default: one pass over all operations,
-   * with the same requests for the same seed.
-   */
-  seconds?: number;
+  seed: number;
+  /** How long it sends random requests, after those at the limits of each field. */
+  seconds: number;
 }
 
 /**
  * Sends valid and invalid requests according to the server's OpenAPI document. Resolves with the report; `passed` means
  * that there were no findings.
  */
-export async function test({
+export async function runSchemathesis({
   url,
   apiKey,
   keyHash,
   dir,
   seed,
-  cases,
   seconds,
 }: Run): Promise<{ passed: boolean; report: string }> {
   const flags = [
-    "--phases",
-    "examples,coverage,fuzzing",
-    "--max-examples",
-    String(cases),
-    "--seed",
-    seed,
-    "--workers",
-    "1",
-    "--request-timeout",
-    "30",
-    "--suppress-health-check",
-    "too_slow",
-  ];
-  const longer = seconds === undefined ? [] : ["--max-time", String(seconds)];
-  const config = seconds === undefined ? ["--config-file", join(here, "repeatable.toml")] : [];
-  const output = [
-    "--continue-on-failure",
-    "--no-shrink",
-    "--no-color",
-    "--warnings",
-    "off",
-    "--generation-database",
-    "none",
-  ];
+    `--phases examples,coverage,fuzzing --max-examples 50 --seed ${seed} --max-time ${seconds}`,
+    "--workers 1 --request-timeout 30 --suppress-health-check too_slow",
+    "--continue-on-failure --no-shrink --no-color --warnings off --generation-database none",
+  ].flatMap((line) => line.split(" "));
   const env = {
     ...process.env,
     CORVO_API_KEY: apiKey,
@@ -84,7 +58,7 @@ export async function test({
     PYTHONHASHSEED: "0",
     PYTHONDONTWRITEBYTECODE: "1",
   };
-  const args = [...config, "run", `${url}/openapi.json`, "-H", `X-API-Key: ${apiKey}`, ...flags, ...longer, ...output];
+  const args = ["run", `${url}/openapi.json`, "-H", `X-API-Key: ${apiKey}`, ...flags];
   try {
     const { stdout } = await exec(join(venv, "bin/schemathesis"), args, { cwd: dir, env, maxBuffer: 1 << 28 });
     return { passed: true, report: stdout };

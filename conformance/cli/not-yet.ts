@@ -1,2 +1,0 @@
-/** Lines with known differences, because their feature does not exist yet. */
-export const notYet: ReadonlySet<string> = new Set<string>([]);
