@@ -1,6 +1,7 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { transformSync } from "esbuild";
+import { scaled } from "../../tools/scale.js";
 
 /** A code block that can be run: its language is `sh` or `ts`, without anything else. */
 export interface Block {
@@ -25,19 +26,32 @@ export function blocksOf(markdown: string): Block[] {
   return blocks;
 }
 
-/** Replacements for programs that are not available, first in PATH. */
-const shims = (root: string): Record<string, string> => {
-  const corvo = `exec ${process.execPath} ${root}packages/cli/bin/corvo.mjs`;
-  return {
-    corvo: `#!/bin/sh\n${corvo} "$@"\n`,
-    npx: `#!/bin/sh\n[ "$1" = corvo ] || { echo "docs may run npx corvo only" >&2; exit 99; }\nshift\n${corvo} "$@"\n`,
-    buf: `#!/bin/sh\nexec ${root}node_modules/.bin/buf "$@"\n`,
-    grpcurl: `#!/bin/sh\nexec ${root}node_modules/.cache/corvo-clients/grpcurl "$@"\n`,
-    ghz: `#!/bin/sh\nexec ${root}node_modules/.cache/corvo-clients/ghz "$@"\n`,
-    // An error must end the block, as it would stop a reader.
-    curl: `#!/bin/sh\nfor arg; do case "$arg" in -f|-[a-zA-Z]f|--fail*) exec /usr/bin/curl "$@";; esac; done\nexec /usr/bin/curl --fail-with-body "$@"\n`,
-  };
-};
+/** A failed request must end its block, as it would stop a reader. The documents run only `corvo` through `npx`. */
+const shellFunctions = `
+curl() {
+  for arg; do case "$arg" in -f | -[a-zA-Z]f | --fail*) command curl "$@"; return ;; esac; done
+  command curl --fail-with-body "$@"
+}
+npx() { [ "$1" = corvo ] && "$@"; }`;
+
+/**
+ * Compiling grpcurl and ghz takes minutes, so only a proof does it. In `npm test`, buf makes the same gRPC calls, which
+ * checks the methods and messages of the examples, but not their flags.
+ */
+const grpcToolsThroughBuf = `
+grpc() { buf curl --http2-prior-knowledge --protocol grpc "$@"; }
+grpcurl() {
+  local message={}
+  shift
+  if [ "$1" = -d ]; then message=$2; shift 2; fi
+  case $2 in
+    list) grpc --list-services "http://$1" ;;
+    describe) grpc -d "{\\"fileContainingSymbol\\": \\"$3\\"}" \\
+      "http://$1/grpc.reflection.v1.ServerReflection/ServerReflectionInfo" | grep -c fileDescriptorProto ;;
+    *) grpc -d "$message" "http://$1/$2" ;;
+  esac
+}
+ghz() { grpc -d "$5" "http://\${!#}/$3"; }`;
 
 /** Sends SIGTERM a while after the program has begun to listen for it, however long its start takes. */
 const signalLater = `process.on("newListener", (name) => {
@@ -49,11 +63,8 @@ const signalLater = `process.on("newListener", (name) => {
  * One script that runs every block in order in one shell, TypeScript with node. It writes the number of the current
  * block to descriptor 3. Workers that run until a signal get one after a while.
  */
-export function scriptOf(blocks: readonly Block[], folder: string, root: string, url: string): string {
-  mkdirSync(join(folder, "bin"), { recursive: true });
-  for (const [name, text] of Object.entries(shims(root)))
-    writeFileSync(join(folder, "bin", name), text, { mode: 0o755 });
-  const parts = [`set -euo pipefail`, `export PATH="${folder}/bin:$PATH"`, `cd "${folder}"`];
+export function scriptOf(blocks: readonly Block[], folder: string, url: string): string {
+  const parts = ["set -euo pipefail", shellFunctions, scaled(grpcToolsThroughBuf, "")];
   for (const block of blocks) {
     const code = block.code.replaceAll(/(http:\/\/)?localhost:8080/g, (_, scheme: string | undefined) =>
       scheme ? url : url.slice("http://".length),

@@ -1,10 +1,12 @@
 import { execFile, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { serve } from "../../server/test/harness.js";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { serveInRealTime } from "../../server/test/harness.js";
+import { proving } from "../../tools/scale.js";
+import { installCorvo } from "../corvo-command.js";
 import { compareOrWrite } from "../status/compare.js";
 import { documented } from "../test/cluster/nodes.js";
 import { blocksOf, scriptOf } from "./blocks.js";
@@ -22,14 +24,16 @@ const runnable = documents
   .map((name) => ({ name, blocks: blocksOf(readFileSync(root + name, "utf8")) }))
   .filter(({ blocks }) => blocks.length > 0);
 
-/** Tools that documents use are compiled from their modules, once. That takes some minutes. */
+const path = [folder, `${root}node_modules/.bin`, `${root}node_modules/.cache/corvo-clients`, process.env.PATH].join(
+  ":",
+);
+
 beforeAll(async () => {
+  await installCorvo(join(folder, "corvo"));
+  if (!proving) return;
   const args = [`${root}conformance/clients/run.mjs`, "--prepare", "--only", "grpcurl,ghz"];
   await promisify(execFile)(process.execPath, args, { env: { ...process.env, CI: "true" } });
-}, 900_000);
-
-/** Timeout for all blocks of one document. */
-const documentMsMax = 300_000;
+});
 
 test("docs/README.md names every document, and README.md leads there", () => {
   const lines = documents
@@ -42,7 +46,7 @@ test("docs/README.md names every document, and README.md leads there", () => {
       return `| [${title}](${name.slice("docs/".length)}) | ${headings.join(" · ")} |`;
     });
   const head =
-    "# Documentation\n\nTests run all code blocks. In a checkout, first run `alias corvo='npx corvo'`. `conformance/docs/docs.test.ts` generates this list\n(`UPDATE_STATUS=1`).\n\n| document | content |\n|---|---|\n";
+    "# Documentation\n\nTo try the examples in a checkout, first run `alias corvo='npx corvo'`.\n\n`npm test` runs all shell and TypeScript examples. It makes the calls of `grpcurl` and `ghz` with `buf curl`, and only `npm run prove` uses those two tools.\n`conformance/docs/docs.test.ts` generates this list (`UPDATE_STATUS=1`).\n\n| document | content |\n|---|---|\n";
   compareOrWrite("docs/README.md", `${head}${lines.join("\n")}\n`);
   expect(readFileSync(`${root}README.md`, "utf8")).toContain("(docs/README.md)");
 });
@@ -51,23 +55,15 @@ test.each(["README.md", "docs/cluster.md"])("%s starts a cluster with the comman
   expect(readFileSync(root + name, "utf8")).toContain(documented.join("\n"));
 });
 
-test.each(runnable)(
-  "the blocks of $name run in order against a fresh server",
-  { timeout: documentMsMax + 20_000 },
-  async ({ name, blocks }) => {
-    const server = await serve();
-    const here = join(folder, name.replaceAll("/", "-"));
-    mkdirSync(here);
-    const ended = await runScript(scriptOf(blocks, here, root, server.url), here, server.url);
-    const where = ended.code === 0 ? "" : `${name}:${ended.block}`;
-    expect({ where, code: ended.code, output: ended.code === 0 ? "" : ended.output }).toEqual({
-      where: "",
-      code: 0,
-      output: "",
-    });
-    await server.stop();
-  },
-);
+test.each(runnable)("the blocks of $name run in order against a fresh server", async ({ name, blocks }) => {
+  const server = await serveInRealTime();
+  onTestFinished(server.stop);
+  const here = join(folder, name.replaceAll("/", "-"));
+  mkdirSync(join(here, "bin"), { recursive: true });
+  symlinkSync(join(folder, "corvo"), join(here, "bin/corvo"));
+  const { code, block, output } = await runScript(scriptOf(blocks, here, server.url), here, server.url);
+  expect(code, `The block at ${name}:${block} failed.\n${output}`).toBe(0);
+});
 
 test("the TypeScript of all documents keeps to the types", async () => {
   const here = join(folder, "types");
@@ -109,7 +105,8 @@ interface Ended {
 }
 
 function runScript(script: string, cwd: string, url: string): Promise<Ended> {
-  const env = { PATH: process.env.PATH, HOME: cwd, CORVO_SERVER: url, CORVO_URL: url, LC_ALL: "C.UTF-8" };
+  const { NODE_COMPILE_CACHE } = process.env;
+  const env = { NODE_COMPILE_CACHE, PATH: path, HOME: cwd, CORVO_SERVER: url, CORVO_URL: url, LC_ALL: "C.UTF-8" };
   return new Promise((resolve) => {
     const child = spawn("bash", ["-c", script], {
       cwd,
@@ -127,13 +124,10 @@ function runScript(script: string, cwd: string, url: string): Promise<Ended> {
       ended.block = chunk.toString().trim().split("\n").at(-1) ?? "";
       ended.output += `— block of line ${ended.block} —\n`;
     });
-    const timer = setTimeout(() => {
-      ended.output += "stopped: it took too long\n";
-      if (child.pid) process.kill(-child.pid, "SIGKILL");
-    }, documentMsMax);
-    child.on("close", (code) => {
-      clearTimeout(timer);
-      resolve({ ...ended, code });
+    // If a block hangs until the test's timeout, this ends all processes of the script.
+    onTestFinished(() => {
+      if (child.pid && child.exitCode === null) process.kill(-child.pid, "SIGKILL");
     });
+    child.on("close", (code) => resolve({ ...ended, code }));
   });
 }

@@ -1,4 +1,4 @@
 import { usageBench } from "./rows/usage-bench.js";
 import { typeLines } from "./type-lines.js";
 
-typeLines(usageBench);
+typeLines(usageBench, { realTime: true });

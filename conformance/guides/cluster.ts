@@ -1,19 +1,38 @@
-import { until } from "../test/cluster/nodes.js";
-import type { Reader, Served } from "./reader.js";
+import { documented } from "../test/cluster/nodes.js";
+import { type Reader, type Served, until } from "./reader.js";
 
-let clusters = 0;
+/** Starts a node of a cluster, which runs until the line ends. */
+export const startNode = (reader: Reader, text: string): Promise<Served> => reader.serve(text, { realTime: true });
 
-/** The first node of a new cluster. It runs until the line ends. */
+/** Returns the first node of the cluster that the lines of a test file share. */
 export const firstNode = (reader: Reader): Promise<Served> =>
-  reader.serve(`corvo server --node-id first --data-dir data/cluster-${++clusters} --raft-bind :9000`);
+  reader.share("first node", () => startNode(reader, documented[0]));
 
-/** Starts a node with a line that joins a cluster, by default a new one. Resolves when both nodes answer. */
-export async function joining(reader: Reader, text: string, given?: Served): Promise<{ first: Served; node: Served }> {
-  const first = given ?? (await firstNode(reader));
-  const node = await reader.serve(text.replace(/http:\/\/(localhost|leader):8080/, first.process.url));
-  await until(async () => {
-    const { json } = await first.rest.get("cluster/status");
-    return json.status === "healthy" && json.nodes.length === 2;
+/** Puts the URL of the first node into a line that joins a cluster. */
+export const joinLine = (text: string, first: Served): string =>
+  text.replace(/http:\/\/(localhost|leader):8080/, first.url);
+
+/** Adds a node to the shared cluster with a line of a guide. It stays there, so that the cluster keeps its majority. */
+export async function join(reader: Reader, text: string): Promise<Served> {
+  const first = await firstNode(reader);
+  const node = await reader.share(text, () => startNode(reader, joinLine(text, first)));
+  await untilMember(first, /--node-id (\S+)/.exec(text)?.[1]);
+  return node;
+}
+
+/** Waits until the cluster is healthy and has a node with this ID. */
+export function untilMember(node: Served, id: string | undefined): Promise<void> {
+  return until(async () => {
+    const { json } = await node.rest.get("cluster/status");
+    return json.status === "healthy" && json.nodes.some((member: { id: string }) => member.id === id);
   });
-  return { first, node };
+}
+
+/** Waits until one of the nodes leads and can reach this many voters. */
+export function untilVoters(nodes: readonly Served[], count: number): Promise<void> {
+  return until(async () => {
+    const statuses = await Promise.all(nodes.map(async ({ rest }) => (await rest.get("cluster/status")).json));
+    const leader = statuses.find(({ state, status }) => state === "Leader" && /healthy|degraded/.test(status));
+    return leader?.nodes.filter(({ voter, reachable }: Record<string, boolean>) => voter && reachable).length >= count;
+  });
 }

@@ -29,7 +29,7 @@ export const deployment: Record<"dockerfile" | "compose" | "command", Check> = {
     const words = ["ENTRYPOINT", "CMD"].flatMap(
       (name) => JSON.parse(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1] ?? "[]") as string[],
     );
-    const { process } = await reader.serve(words.join(" ").replace("/data", "data/image"));
+    const { process } = await reader.startProcess(words.join(" ").replace("/data", "data/image"));
     const health = /^HEALTHCHECK .*\n +CMD (\[.*\])$/m
       .exec(text)?.[1]
       .replaceAll("127.0.0.1:8080", `127.0.0.1:${process.port}`);

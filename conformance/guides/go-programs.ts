@@ -1,22 +1,18 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import { smallFilesEnv } from "../../server/test/small-files.js";
-import type { Check } from "./row.js";
+import { readFileSync } from "node:fs";
+import { expect } from "vitest";
+import type { GuideLine } from "./row.js";
 
-const root = fileURLToPath(new URL("../..", import.meta.url));
-const run = promisify(execFile);
-const runs = new Map<string, Promise<unknown>>();
+const goTests = "sdks/go/client/client_test.go";
 
-/** Compiles and runs a test of `sdks/go/client` that contains the guide's program. Lines of one program share a run. */
-export function goProgram(test: "TestGuideWorker" | "TestGuideStream" | "TestCalls"): Check {
-  return async () => {
-    if (!runs.has(test)) {
-      const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo` };
-      const args = ["test", "-v", "-count=1", "-run", `^${test}$`, "./client"];
-      runs.set(test, run("go", args, { cwd: `${root}/sdks/go`, env }));
-    }
-    const { stdout } = (await runs.get(test)) as { stdout: string };
-    if (!stdout.includes(`--- PASS: ${test}`)) throw new Error(`${test} did not run:\n${stdout}`);
+/**
+ * A line of a guide's Go programs. The Go SDK's tests contain these programs and run them, so this only checks that
+ * the named tests use every exported name in the line.
+ */
+export function goLine(text: string, says: string, ...tests: string[]): GuideLine {
+  const check = async (): Promise<void> => {
+    const functions = readFileSync(new URL(`../../${goTests}`, import.meta.url), "utf8").split(/^func /m);
+    const source = tests.map((test) => functions.find((each) => each.startsWith(`${test}(`))).join("");
+    for (const [name] of text.matchAll(/\b[A-Z]\w+/g)) expect(source).toMatch(new RegExp(`\\.${name}\\b`));
   };
+  return { text, says, check, note: `run by ${tests.join(" and ")} in \`${goTests}\`` };
 }

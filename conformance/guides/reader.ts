@@ -1,14 +1,21 @@
+// Types the lines of the guides as a reader would: in a shell, in a directory that looks like a fresh checkout. In
+// `npm test`, most servers and commands run in the test's own process. In a proof, all of them are real processes.
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { freePort } from "../../packages/bench/src/free-port.js";
+import { readFlags } from "../../packages/cli/src/commands/server.js";
+import { serverFlags } from "../../server/src/index.js";
 import { cleanUps } from "../../server/test/clean-up.js";
-import { type Clients, clients } from "../../server/test/harness.js";
+import { type Clients, clients, serve, serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
 import { ServerProcess } from "../../server/test/process.js";
 import { type Answer, Rest } from "../../server/test/rest.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
-import { freePort } from "../test/cluster/nodes.js";
+import { proving } from "../../tools/scale.js";
+import { asRealProcess, installCorvo, withoutSearchIndex } from "../corvo-command.js";
 import { jqFolder } from "./jq.js";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -26,41 +33,52 @@ export type State = "pending" | "active" | "completed" | "retrying" | "dead" | "
 
 /** A server that was started by a line. */
 export interface Served {
-  process: ServerProcess;
+  url: string;
+  port: number;
   rest: Rest;
   rpc: Clients;
+  /** Its log. */
+  lines: readonly string[];
+  /** Returns the time on the server's clock. */
+  nowMs(): number;
+  /** Lets this much time pass for the server. */
+  advance(ms: number): Promise<void>;
+  /** Stops the server, and rejects if it does not shut down cleanly. */
+  stop(): Promise<void>;
 }
 
-/**
- * Runs the lines of the guides in a shell, in a directory that looks like a fresh checkout, with one server that most
- * lines use.
- */
-export class Reader {
-  readonly folder = mkdtempSync(join(tmpdir(), "corvo-guides-"));
-  main!: Served;
-  /** Started by the current line. */
-  private started: ChildProcess[] = [];
-  private readonly kept = new Map<string, Promise<Served>>();
-  /** Nodes that are started again have the same address. */
-  private readonly peerPorts = new Map<string, number>();
-  private queues = 0;
-  private path = "";
-  /** The main server has files of the default sizes, all later ones have small files. */
-  private sizes = {};
+export interface ServedByProcess extends Served {
+  process: ServerProcess;
+}
 
-  /** `line` starts the server for the other lines. */
-  static async begin(line: string): Promise<Reader> {
+const systemTime = { nowMs: () => Date.now(), advance: (ms: number) => sleep(ms) };
+
+export class Reader {
+  readonly folder = temporaryDirectory();
+  /** The server that most lines use. */
+  main!: Served;
+  /** The servers that stop at the end of the current line. */
+  private readonly serversOfLine = new Set<Served>();
+  private readonly sharedServers = new Map<string, Promise<Served>>();
+  /** A node that is started again with the same line gets the same ports. */
+  private readonly ports = new Map<string, number>();
+  private queues = 0;
+  private directories = 0;
+  private path = "";
+
+  /** Prepares the directory, and starts the main server with this line. */
+  static async begin(line: string, realTime: boolean): Promise<Reader> {
     const reader = new Reader();
-    cleanUps.push(() => rmSync(reader.folder, { recursive: true, force: true }));
     for (const name of readdirSync(root))
-      if (!/^(data|bench-results|corvo|\.cache)$/.test(name)) symlinkSync(join(root, name), join(reader.folder, name));
-    // `corvo` without a path: the guides assume that it is installed.
-    const installed = join(reader.folder, ".installed");
-    mkdirSync(installed);
-    symlinkSync(join(root, "packages/cli/bin/corvo.mjs"), join(installed, "corvo"));
-    reader.path = [installed, await jqFolder(), process.env.PATH].join(":");
-    reader.main = await reader.keep(line);
-    reader.sizes = smallFilesEnv;
+      if (!/^(bin|data|bench-results|corvo|\.cache)$/.test(name))
+        symlinkSync(join(root, name), join(reader.folder, name));
+    const bin = join(reader.folder, "bin");
+    mkdirSync(bin);
+    await installCorvo(join(bin, "corvo"));
+    // `npm test` has just built everything, and another build would replace files that other tests are running.
+    if (!proving) writeFileSync(join(bin, "npm"), '#!/bin/sh\n[ "$*" = "run build" ]\n', { mode: 0o755 });
+    reader.path = [bin, await jqFolder(), process.env.PATH].filter(Boolean).join(":");
+    reader.main = await reader.share("main", () => reader.serve(line, { realTime, search: true }));
     return reader;
   }
 
@@ -80,7 +98,7 @@ export class Reader {
 
   /** Runs a line that may fail. Standard input is empty, as in a script. */
   attempt(text: string, names: Names = {}, env: NodeJS.ProcessEnv = {}): Promise<Typed> {
-    const child = this.spawn(this.mapped(filled(text, names)), { CORVO_SERVER: this.main.process.url, ...env });
+    const child = this.spawn(this.mapped(filled(text, names)), { CORVO_SERVER: this.main.url, ...env });
     const typed: Typed = { code: null, out: "", err: "" };
     child.stdout?.on("data", (bytes) => {
       typed.out += bytes;
@@ -99,40 +117,76 @@ export class Reader {
     return answer;
   }
 
-  /** Starts a server with a line of a guide, on a free port instead of the port in the line. */
-  async serve(text: string, env: NodeJS.ProcessEnv = {}): Promise<Served> {
-    let bound = text.includes("--bind")
-      ? text.replace(/--bind \S+/, "--bind 127.0.0.1:0")
-      : `${text} --bind 127.0.0.1:0`;
-    const peerPort = this.peerPorts.get(text) ?? (await freePort(Number(/--raft-shards (\d+)/.exec(text)?.[1] ?? 1)));
-    this.peerPorts.set(text, peerPort);
-    const peerBind = `--raft-bind 127.0.0.1:${peerPort}`;
-    if (text.includes("--raft-bind")) bound = bound.replace(/--raft-bind \S+/, peerBind);
-    else if (text.includes("--bootstrap=false") && env.CORVO_RAFT_BIND === undefined) bound += ` ${peerBind}`;
-    const process = new ServerProcess(this.spawn(bound, env), this.folder);
-    const [, port] = await process.line(/corvo server ready.* bind=\S+:(\d+)/);
-    process.port = Number(port);
-    const rest = new Rest(process.port);
-    cleanUps.push(() => rest.close());
-    return { process, rest, rpc: clients(process.url) };
-  }
-
-  /** A server for several lines. It is started once and outlives the line that started it. */
-  keep(text: string, env: NodeJS.ProcessEnv = {}): Promise<Served> {
-    const served =
-      this.kept.get(text) ??
-      this.serve(text, env).then((served) => {
-        this.started = this.started.filter((child) => child !== served.process.child);
-        return served;
-      });
-    this.kept.set(text, served);
+  /**
+   * Starts a server with a line of a guide. It stops when the line ends. In `npm test` it runs in this process, and its
+   * clock stands still unless it has `realTime`, which the nodes of a cluster need for their heartbeats. It
+   * has a search index only with `search`.
+   */
+  async serve(text: string, { realTime = false, search = false } = {}): Promise<Served> {
+    if (proving) return await this.startProcess(text);
+    const { "data-dir": name, ...flags } = readFlags(serverFlags, (await this.localize(text)).split(" ").slice(2));
+    const server = await (realTime ? serveInRealTime : serve)(
+      { ...(search ? {} : withoutSearchIndex), ...flags },
+      join(this.folder, name),
+    );
+    const served = { ...server, ...(realTime ? systemTime : { nowMs: () => server.clock.nowMs() }) };
+    this.serversOfLine.add(served);
     return served;
   }
 
-  /** After each line, ends the processes that it left running. */
-  endLine(): void {
-    for (const child of this.started) child.kill("SIGTERM");
-    this.started = [];
+  /** Starts a server as a real process, for lines about signals, environment variables or the process itself. */
+  async startProcess(text: string, env: NodeJS.ProcessEnv = {}): Promise<ServedByProcess> {
+    const child = this.spawn(await this.localize(text), { ...asRealProcess, ...env });
+    const process = new ServerProcess(child, this.folder);
+    process.port = Number((await process.line(/corvo server ready.* bind=\S+:(\d+)/))[1]);
+    const { url, port, lines } = process;
+    const rest = new Rest(port);
+    cleanUps.push(() => rest.close());
+    const stop = async (): Promise<void> => {
+      const code = process.gone ? 0 : await process.signal("SIGTERM");
+      if (code !== 0) throw new Error(`The server exited with ${code}:\n${lines.join("\n")}`);
+    };
+    const served = { process, url, port, lines, rest, rpc: clients(url), stop, ...systemTime };
+    this.serversOfLine.add(served);
+    return served;
+  }
+
+  /** Returns the server with this name. The first line that needs it starts it, and it runs until the file ends. */
+  share(name: string, start: () => Promise<Served>): Promise<Served> {
+    const served =
+      this.sharedServers.get(name) ??
+      start().then((server) => {
+        this.serversOfLine.delete(server);
+        return server;
+      });
+    this.sharedServers.set(name, served);
+    return served;
+  }
+
+  /** Stops the servers that the line has started only for itself. */
+  async endLine(): Promise<void> {
+    const servers = [...this.serversOfLine].reverse();
+    this.serversOfLine.clear();
+    for (const server of servers) await server.stop();
+  }
+
+  /** Returns the first peer port of the node that this line starts. */
+  peerPort(line: string): Promise<number> {
+    return this.port(`peers of ${line}`, Number(/--raft-shards (\d+)/.exec(line)?.[1] ?? 1));
+  }
+
+  /** Returns a free port. The same purpose always gets the same port. */
+  private async port(purpose: string, consecutive = 1): Promise<number> {
+    if (!this.ports.has(purpose)) this.ports.set(purpose, await freePort(consecutive));
+    return this.ports.get(purpose) as number;
+  }
+
+  /** Gives a server's line free ports, and a new data directory unless it names one. */
+  private async localize(text: string): Promise<string> {
+    const line = text.includes("--data-dir") ? text : `${text} --data-dir data/${++this.directories}`;
+    if (!/--raft-bind|--bootstrap=false/.test(line)) return `${line} --bind 127.0.0.1:0`;
+    const [port, peerPort] = [await this.port(`clients of ${line}`), await this.peerPort(line)];
+    return `${line} --bind 127.0.0.1:${port} --raft-bind 127.0.0.1:${peerPort}`;
   }
 
   private spawn(line: string, env: NodeJS.ProcessEnv): ChildProcess {
@@ -146,18 +200,18 @@ export class Reader {
         CI: undefined,
         PATH: this.path,
         HOME: this.folder,
-        ...this.sizes,
+        ...smallFilesEnv,
         ...env,
       },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    this.started.push(child);
+    cleanUps.push(() => child.kill("SIGTERM"));
     return child;
   }
 
   /** The guides use port 8080, this server a free port. */
   private mapped(text: string): string {
-    return text.replaceAll(/\b(localhost|leader):8080\b/g, `127.0.0.1:${this.main.process.port}`);
+    return text.replaceAll(/\b(localhost|leader):8080\b/g, `127.0.0.1:${this.main.port}`);
   }
 
   /** A queue name that no other line uses. */
@@ -182,6 +236,19 @@ export class Reader {
     const now = (await rest.job(id)).state;
     if (now !== state) throw new Error(`the job is ${now}, not ${state}`);
     return id;
+  }
+
+  /** Reports whether a fetch that waits for one second gets a job. */
+  async findsJob(queue: string): Promise<boolean> {
+    let answered = false;
+    const answer = this.rest.post("fetch", { queues: [queue], worker_id: "w", timeout: 1 }).finally(() => {
+      answered = true;
+    });
+    await until(async () => answered || (await this.metric("corvo_fetch_waiters")) === 1);
+    if (!answered) await this.main.advance(1000);
+    const { status, text } = await answer;
+    if (status !== 200 && status !== 204) throw new Error(`fetch: ${status} ${text}`);
+    return status === 200;
   }
 
   async state(id: string): Promise<State | undefined> {
@@ -210,5 +277,5 @@ export function filled(text: string, names: Names): string {
 
 /** Polls until the condition is true. The test's timeout limits it. */
 export async function until(isSo: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 25));
+  while (!(await isSo())) await sleep(25);
 }

@@ -12,6 +12,8 @@ export interface GuideLine {
   check: Check;
   /** Why Corvo deliberately differs from the guide. The check shows what it does instead. */
   ours?: string;
+  /** What the check leaves out, for the status table. */
+  note?: string;
 }
 
 export type Check = (reader: Reader, text: string) => Promise<unknown>;
@@ -29,3 +31,6 @@ export const ours = (ours: string, text: string, says: string, check: Check): Gu
   check,
   ours,
 });
+
+/** Marks lines whose check does less than the guide describes, at least in `npm test`. */
+export const noted = (note: string, ...lines: GuideLine[]): GuideLine[] => lines.map((line) => ({ ...line, note }));

@@ -9,8 +9,10 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   const text = [
     "# What the users' guides promise",
     "",
-    "Made by `conformance/guides`, whose tests type every line of the four guides (usage, first release plan, runbook, operating) against a fresh server;",
-    "not written by hand. Anew: `UPDATE_STATUS=1 npx vitest run conformance/guides/table.test.ts`.",
+    "The tests in `conformance/guides` check every line of the four guides (usage, first release plan, runbook, operating). `npm test` runs most",
+    "commands and servers inside the test's process, where a server has a search index only if its line needs one. `npm run prove` runs them as",
+    "real processes. Where a check does less than its line, the last column says so.",
+    "To generate this file again, run `UPDATE_STATUS=1 npx vitest run conformance/guides/table.test.ts`.",
     "",
     `Of ${lines.length} lines ${lines.length - differ} hold, and ${differ} differ on purpose.`,
   ];
@@ -24,7 +26,8 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   return `${text.join("\n")}\n`;
 }
 
-const verdict = ({ ours }: GuideLine): string => (ours ? `differs: ${ours}` : "holds");
+const verdict = ({ ours, note }: GuideLine): string =>
+  (ours ? `differs: ${ours}` : "holds") + (note ? ` (${note})` : "");
 
 const cell = (text: string): string => text.replaceAll("|", "\\|").replaceAll("<", "&lt;");
 /** In a table, a vertical bar ends the cell, even in code. */

@@ -3,20 +3,17 @@ import { Reader } from "./reader.js";
 import type { GuideSection } from "./row.js";
 import { firstLine } from "./rows/usage-server.js";
 
-/** Only so that a line that hangs ends. One compiles the Go SDK, which takes minutes on a new, busy machine. */
-const timeout = 600_000;
-
-/** One test per line. */
-export function typeLines(sections: readonly GuideSection[]): void {
+/** Defines one test for each line. With `realTime`, the main server follows the system's clock. */
+export function typeLines(sections: readonly GuideSection[], { realTime = false } = {}): void {
   let reader: Reader;
   beforeAll(async () => {
-    reader = await Reader.begin(firstLine);
+    reader = await Reader.begin(firstLine, realTime);
   });
   afterEach(() => reader.endLine());
   for (const { title, lines } of sections) {
     describe(title, () => {
       for (const { text, check } of lines)
-        test(text, { timeout }, async () => {
+        test(text, async () => {
           await check(reader, text);
         });
     });

@@ -1,9 +1,10 @@
 import { connect } from "node:net";
 import { expect } from "vitest";
 import { deployment } from "../deployment.js";
-import { goProgram } from "../go-programs.js";
+import { goLine } from "../go-programs.js";
 import { type Reader, until } from "../reader.js";
-import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line, noted } from "../row.js";
+import { buildNote } from "./usage-server.js";
 
 const plan = "first-release-plan.md";
 
@@ -47,28 +48,24 @@ export const planHttp: readonly GuideSection[] = [
         expect((await reader.rest.get("queues", { "x-request-id": "mine-1" })).headers["x-request-id"]).toBe("mine-1");
       }),
       line("structured logging", "requests are logged, with the level debug", async (reader) => {
-        const { process, rest } = await reader.serve("corvo server --data-dir data/debug --log-level debug");
+        const { process, rest } = await reader.startProcess("corvo server --log-level debug");
         await rest.get("queues", { "x-request-id": "mine-2" });
         await process.line(/level=DEBUG .* path=\/api\/v1\/queues status=200 .* request_id=mine-2/);
-        await process.signal("SIGTERM");
       }),
       line("recovery", "a request that goes wrong does not end the server", async (reader) => {
-        const socket = connect(reader.main.process.port, "127.0.0.1");
+        const socket = connect(reader.main.port, "127.0.0.1");
         socket.end("GET /api/v1/queues HTTP/1.1\r\nhost: x\r\ncontent-length: -1\r\n\r\n");
         await new Promise((resolve) => socket.on("close", resolve).on("error", resolve).resume());
         expect((await reader.rest.get("queues")).status).toBe(200);
       }),
       line("CORS", "origins that --cors-origins names may call", async (reader) => {
         expect((await reader.rest.get("queues")).headers["access-control-allow-origin"]).toBeUndefined();
-        const { process, rest } = await reader.serve(
-          "corvo server --data-dir data/cors --cors-origins https://app.example",
-        );
+        const { rest } = await reader.serve("corvo server --cors-origins https://app.example");
         const { headers } = await rest.call("OPTIONS", "queues", undefined, {
           origin: "https://app.example",
           "access-control-request-method": "GET",
         });
         expect(headers["access-control-allow-origin"]).toBe("https://app.example");
-        await process.signal("SIGTERM");
       }),
       line("content-type enforcement", "a body that is not sent as JSON is refused", async (reader) => {
         const body = JSON.stringify({ queue: reader.queue() });
@@ -111,7 +108,7 @@ export const planHttp: readonly GuideSection[] = [
     lines: [
       ...(["SIGTERM", "SIGINT"] as const).map((signal) =>
         line(signal, "requests that run are answered, the files are closed, the log says so", async (reader) => {
-          const { process, rest } = await reader.serve(`corvo server --data-dir data/${signal} --shutdown-timeout 10s`);
+          const { process, rest } = await reader.startProcess("corvo server --shutdown-timeout 10s");
           const waiting = rest.post("fetch", { queues: ["q"], worker_id: "w", timeout: 30 });
           await until(async () => (await reader.metric("corvo_fetch_waiters", rest)) === 1);
           const ended = process.signal(signal);
@@ -163,13 +160,13 @@ export const planHttp: readonly GuideSection[] = [
     guide: plan,
     title: "Go client library",
     lines: [
-      line("Enqueue, EnqueueBatch, GetJob, Search", "calls of the client", goProgram("TestCalls")),
-      line(
+      goLine("Enqueue, EnqueueBatch, GetJob, Search", "calls of the client", "TestCalls", "TestGuideWorker"),
+      goLine(
         "Register(queue, handler), Start(ctx)",
         "a worker with heartbeats that finishes before it ends",
-        goProgram("TestGuideWorker"),
+        "TestGuideWorker",
       ),
-      line("Checkpoint(), Progress(), Cancelled()", "what a handler is given", goProgram("TestGuideWorker")),
+      goLine("Checkpoint(), Progress(), Cancelled()", "what a handler is given", "TestGuideWorker"),
     ],
   },
   {
@@ -183,11 +180,14 @@ export const planHttp: readonly GuideSection[] = [
         "the image's command serves; linted, and its command is run without Docker",
         deployment.command,
       ),
-      line("./corvo server", "is there after make build", async (reader, text) => {
-        await reader.type("make build");
-        const { process } = await reader.serve(`${text} --data-dir data/verified`);
-        expect(await process.signal("SIGTERM")).toBe(0);
-      }),
+      ...noted(
+        buildNote,
+        line("./corvo server", "is there after make build", async (reader, text) => {
+          await reader.type("make build");
+          const { process } = await reader.startProcess(text);
+          expect(await process.signal("SIGTERM")).toBe(0);
+        }),
+      ),
       line("make test", "runs all tests: those that you see", async (reader, text) => {
         expect(await reader.type(`${text} --dry-run`)).toBe("npm test\n");
       }),

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { type Reader, type State, until } from "../reader.js";
+import { type State, until } from "../reader.js";
 import { type Check, type GuideSection, line, ours } from "../row.js";
 
 const plan = "first-release-plan.md";
@@ -21,7 +21,7 @@ const backoff =
     });
     for (const seconds of delays) {
       await reader.rest.take(queue);
-      const before = Date.now();
+      const before = reader.main.nowMs();
       const { next_attempt_at } = (await reader.rest.post(`fail/${id}`, { error: "e" })).json;
       const waits = next_attempt_at === undefined ? 0 : (Date.parse(next_attempt_at) - before) / 1000;
       expect(waits, `${strategy}: ${waits} s`).toBeGreaterThan(seconds * 0.7 - 1);
@@ -43,10 +43,6 @@ const bulk =
     });
     expect(await Promise.all(ids.map((id) => reader.state(id)))).toEqual([to, to]);
   };
-
-async function takes(reader: Reader, queue: string): Promise<boolean> {
-  return (await reader.rest.post("fetch", { queues: [queue], worker_id: "w", timeout: 1 })).status === 200;
-}
 
 export const planStore: readonly GuideSection[] = [
   {
@@ -126,21 +122,21 @@ export const planStore: readonly GuideSection[] = [
           await reader.rest.take(queue);
           await reader.rest.post(`ack/${id}`, {});
         }
-        expect(await takes(reader, `${queue}.done`)).toBe(true);
+        expect(await reader.findsJob(`${queue}.done`)).toBe(true);
       }),
       line("Fetch", "keeps to priorities, pauses, concurrency and rate", async (reader) => {
         const queue = reader.queue();
         await reader.rest.post("enqueue/batch", { jobs: [{ queue }, { queue }, { queue }] });
         await reader.rest.post(`queues/${queue}/pause`);
-        expect(await takes(reader, queue)).toBe(false);
+        expect(await reader.findsJob(queue)).toBe(false);
         await reader.rest.post(`queues/${queue}/resume`);
         await reader.rest.post(`queues/${queue}/concurrency`, { max: 1 });
         await reader.rest.take(queue, 30);
-        expect(await takes(reader, queue)).toBe(false);
+        expect(await reader.findsJob(queue)).toBe(false);
         await reader.rest.post(`queues/${queue}/concurrency`, { max: null });
         await reader.rest.post(`queues/${queue}/throttle`, { rate: 1, window_ms: 60_000 });
         await reader.rest.take(queue, 30);
-        expect(await takes(reader, queue)).toBe(false);
+        expect(await reader.findsJob(queue)).toBe(false);
       }),
       line("Ack", "completes, frees the unique key", async (reader) => {
         const queue = reader.queue();
@@ -163,6 +159,7 @@ export const planStore: readonly GuideSection[] = [
       line("state IN ('scheduled','retrying') AND scheduled_at <= now", "such jobs become pending", async (reader) => {
         const queue = reader.queue();
         const id = await reader.job("retrying", queue, { retry_base_delay: "1s" });
+        await reader.main.advance(2000);
         expect((await reader.rest.take(queue, 30)).job_id).toBe(id);
       }),
       ours(
@@ -173,8 +170,10 @@ export const planStore: readonly GuideSection[] = [
           const queue = reader.queue();
           const id = await reader.rest.add(queue, { retry_base_delay: "1s" });
           await reader.rest.take(queue, 1);
+          await reader.main.advance(1001);
           await until(async () => (await reader.state(id)) !== "active");
           expect(await reader.rest.job(id)).toMatchObject({ errors: [{ error: "lease expired" }] });
+          await reader.main.advance(2000);
           expect((await reader.rest.take(queue, 30)).attempt).toBe(2);
         },
       ),

@@ -1,11 +1,12 @@
 import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
-import { freePort, until } from "../../test/cluster/nodes.js";
-import { firstNode, joining } from "../cluster.js";
+import { asRealProcess } from "../../corvo-command.js";
+import { firstNode, join, startNode, untilMember } from "../cluster.js";
+import { type Reader, type Served, until } from "../reader.js";
 import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
 
 /** A node that does not run. */
-const nobody = { node_id: "node-2", addr: "127.0.0.1:1" };
+const nobody = { node_id: "nobody", addr: "127.0.0.1:1" };
 
 const runbook = "runbook.md";
 
@@ -19,11 +20,20 @@ const metrics = "curl -s http://localhost:8080/api/v1/metrics";
 
 /** A flag that the runbook recommends to change: the server must work with this value. */
 const accepted: Check = async (reader, text) => {
-  const { process, rest } = await reader.serve(`corvo server --data-dir data/${text.replaceAll(/\W/g, "")} ${text}`);
+  const { lines, rest } = await reader.serve(`corvo server ${text}`);
   expect((await rest.post("enqueue", { queue: "q" })).status).toBe(201);
-  expect(process.lines.join("\n")).not.toMatch(/ignored|without effect/);
-  await process.signal("SIGTERM");
+  expect(lines.join("\n")).not.toMatch(/ignored|without effect/);
 };
+
+/** Sends bursts of jobs to a server that lets few commands wait, until it rejects one. */
+export async function overload(reader: Reader): Promise<{ server: Served; refusal: unknown }> {
+  const server = await reader.share("overloaded", () => reader.serve("corvo server --raft-max-pending 16"));
+  const add = () => server.rest.post("enqueue/batch", { jobs: Array.from({ length: 20 }, () => ({ queue: "q" })) });
+  for (;;) {
+    const refusal = (await Promise.all(Array.from({ length: 64 }, add))).find(({ status }) => status === 429);
+    if (refusal) return { server, refusal: refusal.json };
+  }
+}
 
 const rebuilds: Check = async (reader, text) => {
   expect((await reader.ask(text)).json).toMatchObject({ status: "ok", rebuilt: true, duration_ms: expect.any(Number) });
@@ -106,7 +116,7 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "curl -s http://localhost:8080/api/v1/workers | jq '.[].last_heartbeat'",
         "when workers were last heard",
         async (reader, text) => {
-          const sinceMs = Date.now() - 5000;
+          const sinceMs = reader.main.nowMs() - 5000;
           await reader.job("active");
           const times = (await reader.type(text))
             .trim()
@@ -144,7 +154,7 @@ export const runbookDiagnosis: readonly GuideSection[] = [
       line("NOT_LEADER", "what a stream to a follower gets", async (reader) => {
         const command =
           "corvo server --bootstrap=false --join http://leader:8080 --node-id second --data-dir data/stream";
-        const { node } = await joining(reader, command);
+        const node = await join(reader, command);
         expect(await new Stream(node.rpc.worker).next()).toMatchObject({ error: "NOT_LEADER" });
       }),
     ],
@@ -167,13 +177,8 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         expect(await reader.type(text, { "/path/to/data-dir": "data" })).toMatch(/%/);
       }),
       line("429, OVERLOADED, retry_after_ms", "what clients get when too much waits", async (reader) => {
-        const { process, rest } = await reader.serve("corvo server --data-dir data/overload --raft-max-pending 16");
-        const add = () => rest.post("enqueue/batch", { jobs: Array.from({ length: 20 }, () => ({ queue: "q" })) });
-        // A fast server may keep up with one burst.
-        const refusalOfBurst = async () =>
-          (await Promise.all(Array.from({ length: 600 }, add))).find(({ status }) => status === 429)?.json;
-        await expect.poll(refusalOfBurst).toMatchObject({ code: "OVERLOADED", retry_after_ms: expect.any(Number) });
-        await process.signal("SIGTERM");
+        const { refusal } = await overload(reader);
+        expect(refusal).toMatchObject({ code: "OVERLOADED", retry_after_ms: expect.any(Number) });
       }),
       ...[
         "--raft-max-pending 32768",
@@ -185,12 +190,12 @@ export const runbookDiagnosis: readonly GuideSection[] = [
       ].map((flags) => line(flags, "what the runbook says to change", accepted)),
       line("--raft-shards 2", "spreads writes; the data of one shard are divided by a backup", accepted),
       line("SHARD_COUNT_MISMATCH", "refuses a node with another number of shards", async (reader) => {
-        const { rest, process } = await firstNode(reader);
+        const { rest, url } = await firstNode(reader);
         const { status, json } = await rest.post("cluster/join", { ...nobody, shard_count: 9 });
         expect([status, json.code]).toEqual([409, "SHARD_COUNT_MISMATCH"]);
-        const ports = `--bind 127.0.0.1:0 --raft-bind 127.0.0.1:${await freePort(2)}`;
-        const flags = `--node-id other --data-dir data/other --raft-shards 2 --bootstrap=false --join ${process.url}`;
-        const out = await reader.type(`corvo server ${ports} ${flags} 2>&1 || true`);
+        const other = `corvo server --node-id other --data-dir data/other --raft-shards 2 --bootstrap=false --join ${url}`;
+        const ports = `--bind 127.0.0.1:0 --raft-bind 127.0.0.1:${await reader.peerPort(other)}`;
+        const out = await reader.type(`${other} ${ports} 2>&1 || true`, {}, asRealProcess);
         expect(out).toContain("(SHARD_COUNT_MISMATCH); start this node with the same --raft-shards");
         expect(out).not.toContain("trying again");
       }),
@@ -206,17 +211,17 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "takes a node into the cluster by hand; from another machine it needs an admin's credential",
         async (reader, text) => {
           const first = await firstNode(reader);
-          const address = `127.0.0.1:${await freePort()}`;
           const waits = "corvo server --bootstrap=false --node-id node-2 --data-dir data/by-hand";
-          const node = reader.serve(waits, { CORVO_RAFT_BIND: address });
-          const names = { "http://leader:8080": first.process.url, "node-2-host:9000": address };
-          const added = await until(async () => {
-            const answer = JSON.parse(await reader.type(text, names));
-            return answer.code !== "JOIN_ERROR" && answer; // the node has not started yet
+          const address = `127.0.0.1:${await reader.peerPort(waits)}`;
+          const node = reader.share(waits, () => startNode(reader, waits));
+          const names = { "http://leader:8080": first.url, "node-2-host:9000": address };
+          let answer: { code?: string } = {};
+          await until(async () => {
+            answer = JSON.parse(await reader.type(text, names));
+            return answer.code !== "JOIN_ERROR"; // The node may not have started yet.
           });
-          expect(added).toMatchObject({ status: "ok", added: true, node_id: "node-2" });
-          const { nodes } = (await (await node).rest.get("cluster/status")).json;
-          expect(nodes).toHaveLength(2);
+          expect(answer).toMatchObject({ status: "ok", added: true, node_id: "node-2" });
+          await untilMember(await node, "node-2");
         },
       ),
     ],

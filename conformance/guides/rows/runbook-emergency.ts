@@ -2,8 +2,12 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { joining } from "../cluster.js";
-import { type Check, type GuideLine, type GuideSection, line, ours } from "../row.js";
+import { proving } from "../../../tools/scale.js";
+import { firstNode, joinLine, startNode, untilMember } from "../cluster.js";
+import { expectProfile, pprofNote } from "../profiles.js";
+import { type Reader, until } from "../reader.js";
+import { type GuideLine, type GuideSection, line, noted, ours } from "../row.js";
+import { overload } from "./runbook-diagnosis.js";
 
 const runbook = "runbook.md";
 const bundle = fileURLToPath(new URL("../../../server/dist/server.mjs", import.meta.url));
@@ -11,22 +15,33 @@ const bundle = fileURLToPath(new URL("../../../server/dist/server.mjs", import.m
 /**
  * The cause cannot be produced from the outside; tests of the server do that. This only checks that the message exists.
  */
-const message = (text: string, says: string): GuideLine =>
-  line(`"${text}"`, says, async () => {
+const message = (text: string, says: string): GuideLine => ({
+  ...line(`"${text}"`, says, async () => {
     expect(readFileSync(bundle, "utf8").replaceAll("\\\n", "")).toContain(text);
-  });
+  }),
+  note: "checks only that the server has this message",
+});
 
-/** Takes a profile with the guide's curl command, and reads it as the guide does. */
-const profile = (text: string, file: string, sample: RegExp): GuideLine =>
-  line(text, "a profile that go tool pprof reads", async (reader) => {
-    await reader.type(text, { "seconds=30": "seconds=1" });
-    expect(await reader.type(`go tool pprof -top ${file}`)).toMatch(sample);
-  });
+/** Types a line against a real process, because the profiles of an in-process server would be those of the tests. */
+async function typeForProfile(reader: Reader, text: string): Promise<string> {
+  const { port } = await reader.share("profiled", () => reader.startProcess("corvo server"));
+  return await reader.type(text, { "localhost:8080": `127.0.0.1:${port}`, "seconds=30": "seconds=1" });
+}
 
-const opens: Check = async (reader, text) => {
-  // The web interface runs until it is stopped. This reads the same file as a text report.
-  expect(await reader.type(text, { "-http=:8081": "-raw" })).toMatch(/^PeriodType|^Samples:/m);
-};
+/** The two lines that take a profile and open it. */
+const profileLines = (text: string, file: string): GuideLine[] =>
+  noted(
+    pprofNote,
+    line(text, "a profile that go tool pprof reads", async (reader) => {
+      await typeForProfile(reader, text);
+      await expectProfile(reader, file);
+    }),
+    line(`go tool pprof -http=:8081 ${file}`, "opens it", async (reader, opens) => {
+      if (!proving) return await expectProfile(reader, file);
+      // The web interface runs until it is stopped, so this reads the same file as a text report.
+      expect(await reader.type(opens, { "-http=:8081": "-raw" })).toMatch(/^PeriodType|^Samples:/m);
+    }),
+  );
 
 export const runbookEmergency: readonly GuideSection[] = [
   {
@@ -35,18 +50,14 @@ export const runbookEmergency: readonly GuideSection[] = [
     lines: [
       message("sqlite mirror queue full; dropping mirror update", "the SQLite view cannot keep up"),
       line(`"raft apply overloaded"`, "too many commands wait for the log", async (reader) => {
-        const { process, rest } = await reader.serve("corvo server --data-dir data/overload-log --raft-max-pending 16");
-        const many = { jobs: Array.from({ length: 20 }, () => ({ queue: "q" })) };
-        await Promise.all(Array.from({ length: 600 }, () => rest.post("enqueue/batch", many)));
-        await process.line(/raft apply overloaded/);
-        await process.signal("SIGTERM");
+        const { server } = await overload(reader);
+        await server.advance(1000); // The server looks for such conditions once a second.
+        await until(() => server.lines.some((logged) => logged.includes("raft apply overloaded")));
       }),
       message("reclaim expired leases", "leases cannot be ended"),
       message("promote scheduled jobs", "scheduled jobs cannot be made pending"),
       line(`"recovery prep: no snapshot found; cleared local pebble state"`, "a fresh start", async (reader) => {
-        expect(reader.main.process.lines.join("\n")).toContain(
-          "recovery prep: no snapshot found; cleared local pebble state",
-        );
+        expect(reader.main.lines.join("\n")).toContain("recovery prep: no snapshot found; cleared local pebble state");
       }),
     ],
   },
@@ -54,26 +65,20 @@ export const runbookEmergency: readonly GuideSection[] = [
     guide: runbook,
     title: "Profiles",
     lines: [
-      profile(
-        `curl -o cpu.prof "http://localhost:8080/debug/pprof/profile?seconds=30"`,
-        "cpu.prof",
-        /Type: (cpu|samples)|flat +flat%/,
-      ),
-      line("go tool pprof -http=:8081 cpu.prof", "opens it", opens),
-      profile(`curl -o heap.prof "http://localhost:8080/debug/pprof/heap"`, "heap.prof", /flat +flat%/),
-      line("go tool pprof -http=:8081 heap.prof", "opens it", opens),
+      ...profileLines(`curl -o cpu.prof "http://localhost:8080/debug/pprof/profile?seconds=30"`, "cpu.prof"),
+      ...profileLines(`curl -o heap.prof "http://localhost:8080/debug/pprof/heap"`, "heap.prof"),
       line(
         `curl "http://localhost:8080/debug/pprof/goroutine?debug=2"`,
         "what runs now, as text",
         async (reader, text) => {
-          const out = await reader.type(text);
+          const out = await typeForProfile(reader, text);
           expect(out).not.toContain("404");
           expect(out.trim()).not.toBe("");
         },
       ),
       ...["block", "mutex"].map((name) =>
         line(`curl -o ${name}.prof "http://localhost:8080/debug/pprof/${name}"`, "what waits", async (reader, text) => {
-          await reader.type(text);
+          await typeForProfile(reader, text);
           const saved = readFileSync(join(reader.folder, `${name}.prof`));
           expect(saved.length).toBeGreaterThan(0);
           expect(saved.toString("latin1")).not.toContain("404");
@@ -89,32 +94,33 @@ export const runbookEmergency: readonly GuideSection[] = [
         "kill -TERM <pid>",
         "ends a server in order, within --shutdown-timeout, by default 500 ms",
         async (reader, text) => {
-          const { process, rest } = await reader.serve("corvo server --data-dir data/killed");
+          const { process, rest } = await reader.startProcess("corvo server --data-dir data/killed");
           const id = await rest.add("kept");
           await reader.type(text, { "<pid>": String(process.child.pid) });
           expect(await process.exit).toBe(0);
-          const again = await reader.serve("corvo server --data-dir data/killed");
+          const again = await reader.serve("corvo server --data-dir data/killed", { realTime: true });
           expect((await again.rest.get(`jobs/${id}`)).status).toBe(200);
-          await again.process.signal("SIGTERM");
         },
       ),
       line("kill -9 <pid>", "ends it by force; it starts again at once with all jobs", async (reader, text) => {
-        const { process, rest } = await reader.serve("corvo server --data-dir data/killed-hard");
+        const { process, rest } = await reader.startProcess("corvo server --data-dir data/killed-hard");
         const id = await rest.add("kept");
         await reader.type(text, { "<pid>": String(process.child.pid) });
         await process.exit;
-        const again = await reader.serve("corvo server --data-dir data/killed-hard");
+        const again = await reader.serve("corvo server --data-dir data/killed-hard", { realTime: true });
         expect((await again.rest.get(`jobs/${id}`)).status).toBe(200);
-        await again.process.signal("SIGTERM");
       }),
       line("--bootstrap=false --join http://leader:8080", "brings a node without data back", async (reader, text) => {
-        const command = `corvo server --node-id second --data-dir data/recovered ${text}`;
-        const { first, node } = await joining(reader, command);
+        const first = await firstNode(reader);
+        const command = joinLine(`corvo server --node-id lost --data-dir data/recovered ${text}`, first);
+        const node = await reader.startProcess(command);
+        await untilMember(first, "lost");
         const id = await node.rest.add("kept");
         await node.process.signal("SIGKILL");
         await reader.type("rm -r data/recovered");
-        const again = await joining(reader, command, first);
-        expect((await again.node.rest.get(`jobs/${id}`)).status).toBe(200);
+        const again = await reader.share(command, () => startNode(reader, command));
+        await untilMember(first, "lost");
+        expect((await again.rest.get(`jobs/${id}`)).status).toBe(200);
       }),
       line(
         "curl -o backup.tar.gz http://localhost:8080/api/v1/admin/backup",
@@ -137,9 +143,9 @@ export const runbookEmergency: readonly GuideSection[] = [
 /**
  * Finished jobs stay finished, a scheduled job keeps its time, a paused queue stays paused, and later changes are gone.
  */
-async function restores(reader: Parameters<Check>[0], text: string): Promise<void> {
-  const { process, rest } = await reader.serve("corvo server --data-dir data/restored");
-  const names = { "localhost:8080": `127.0.0.1:${process.port}` };
+async function restores(reader: Reader, text: string): Promise<void> {
+  const { port, rest } = await reader.serve("corvo server", { search: true });
+  const names = { "localhost:8080": `127.0.0.1:${port}` };
   const ids = [await rest.add("a"), await rest.add("a"), await rest.add("a", { scheduled_at: "2100-01-01T00:00:00Z" })];
   await rest.take("a");
   await rest.post(`ack/${ids[0]}`, {});
@@ -152,12 +158,9 @@ async function restores(reader: Parameters<Check>[0], text: string): Promise<voi
   await rest.add("later");
   await reader.type(text, { ...names, "backup.tar.gz": "restored.tar.gz" });
   const answers = () => rest.get("queues").catch(() => undefined);
-  await expect
-    .poll(async () => (await answers())?.json?.map?.(({ name }: { name: string }) => name), { timeout: 30_000 })
-    .toEqual(["a"]);
+  await expect.poll(async () => (await answers())?.json?.map?.(({ name }: { name: string }) => name)).toEqual(["a"]);
   expect(await states()).toEqual(saved);
   expect((await rest.get("queues")).json).toEqual([
     expect.objectContaining({ paused: true, max_concurrency: 3, pending: 1, completed: 1, scheduled: 1 }),
   ]);
-  await process.signal("SIGTERM");
 }

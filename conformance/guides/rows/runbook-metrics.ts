@@ -1,4 +1,6 @@
 import { expect } from "vitest";
+import { firstNode } from "../cluster.js";
+import { until } from "../reader.js";
 import { type GuideLine, type GuideSection, line } from "../row.js";
 
 const runbook = "runbook.md";
@@ -9,15 +11,24 @@ const metric = (name: string, says: string, isWell: (value: number) => boolean =
     const value = await reader.metric(name);
     expect([name, value, value !== undefined && isWell(value)]).toEqual([name, expect.any(Number), true]);
   });
+
+/** Durations are zero on a clock that stands still, so these lines use a server in real time. */
 const histogram = (name: string, says: string): GuideLine =>
   line(name, says, async (reader) => {
-    await reader.job("pending");
-    expect(await reader.metric(`${name}_count`)).toBeGreaterThan(0);
-    expect(await reader.metric(`${name}_sum`)).toBeGreaterThan(0);
+    const { rest } = await firstNode(reader);
+    await rest.add("timed");
+    expect(await reader.metric(`${name}_count`, rest)).toBeGreaterThan(0);
+    expect(await reader.metric(`${name}_sum`, rest)).toBeGreaterThan(0);
+  });
+
+/** A metric with a time that stays less than ten seconds old while the server is idle. */
+const recentTime = (name: string, says: string): GuideLine =>
+  line(name, says, async (reader) => {
+    await reader.main.advance(11_000);
+    expect(Math.abs(reader.main.nowMs() / 1000 - Number(await reader.metric(name)))).toBeLessThan(10);
   });
 
 const zero = (value: number): boolean => value === 0;
-const recent = (value: number): boolean => Math.abs(Date.now() / 1000 - value) < 10;
 
 export const runbookMetrics: readonly GuideSection[] = [
   {
@@ -53,13 +64,10 @@ export const runbookMetrics: readonly GuideSection[] = [
         expect(Math.abs(commit - applied)).toBeLessThan(100);
       }),
       line("corvo_raft_snapshot_latest_index", "0 for a long time means that snapshots fail", async (reader, text) => {
-        const { process, rest } = await reader.serve(
-          "corvo server --data-dir data/snapshot-metric --snapshot-threshold 20",
-        );
+        const { rest } = await reader.serve("corvo server --snapshot-threshold 20");
         expect(await reader.metric(text, rest)).toBe(0);
         for (let i = 0; i < 30; i++) await rest.add("q");
-        await expect.poll(() => reader.metric(text, rest), { timeout: 20_000 }).toBeGreaterThan(0);
-        await process.signal("SIGTERM");
+        await until(async () => Number(await reader.metric(text, rest)) > 0);
       }),
       metric(
         "corvo_sqlite_mirror_lag_updates",
@@ -70,12 +78,11 @@ export const runbookMetrics: readonly GuideSection[] = [
       ...["promote", "reclaim", "expire", "purge"].map((name) =>
         metric(`corvo_scheduler_${name}_errors_total`, "errors of the scheduler; should be 0", zero),
       ),
-      metric(
+      recentTime(
         "corvo_scheduler_last_promote_seconds",
         "when it ran last: time() minus this over 10 means that it stands still, also on an idle server",
-        recent,
       ),
-      metric("corvo_scheduler_last_reclaim_seconds", "when it last looked for expired leases: within 2 s", recent),
+      recentTime("corvo_scheduler_last_reclaim_seconds", "when it last looked for expired leases: within 2 s"),
     ],
   },
 ];

@@ -1,130 +1,155 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { proving, scaled } from "../../../tools/scale.js";
+import { benchJobsInTest } from "../../corvo-command.js";
+import { expectProfile, pprofNote } from "../profiles.js";
 import type { Reader } from "../reader.js";
-import { type Check, type GuideSection, line } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
 
 const reports = (reader: Reader): string[] => {
   const folder = join(reader.folder, "bench-results");
   return existsSync(folder) ? readdirSync(folder, { recursive: true, encoding: "utf8" }) : [];
 };
 
-/** Runs a benchmark and saves reports under these names. */
+const oneStore = scaled({ STORES: "segments" }, {});
+const fewJobs = `${benchJobsInTest} jobs in \`npm test\``;
+
+/** A line that measures. `corvo bench` gets few jobs in `npm test`, and those of the line in a proof. */
+const benchLine = (text: string, says: string, check: Check, note = fewJobs): GuideLine => ({
+  text,
+  says,
+  check,
+  note,
+});
+
+/** The line that `corvo bench` prints when it has completed all its jobs. */
+function completed(jobsInProof: number): string {
+  const jobs = scaled(benchJobsInTest, jobsInProof);
+  return `completed: ${jobs}/${jobs} `;
+}
+
+/** Runs a benchmark, which must save reports with these names. */
 const measures =
   (...names: RegExp[]): Check =>
   async (reader, text) => {
-    expect(await reader.type(text, {}, { JOBS: "2000" })).toMatch(/ops\/sec: \d+/);
+    expect(await reader.type(text)).toMatch(/ops\/sec: \d+/);
     for (const name of names) expect(reports(reader)).toContainEqual(expect.stringMatching(name));
   };
 
-/** Too long for a complete run: it is stopped after the first load and must leave nothing running. */
-const begins =
-  (name: RegExp): Check =>
-  async (reader, text) => {
-    const first = await reader.type(`${text} | sed '/ops.sec/q'`).catch((error: Error) => error.message);
-    expect(first).toMatch(name);
+/** A long series of loads. In `npm test`, `sed` ends the script by closing its output after the first result. */
+function series(text: string, says: string, loads: number, firstReport: RegExp): GuideLine {
+  const check: Check = async (reader) => {
+    const out = await reader.type(proving ? text : `set +o pipefail; ${text} | sed '/ops.sec/q'`);
+    expect(out).toMatch(firstReport);
+    expect(out).toMatch(/ops\/sec: \d+/);
+    expect(out.match(/^== /gm)).toHaveLength(scaled(1, loads));
   };
+  return benchLine(text, says, check, `only the first of its ${loads} loads, with ${fewJobs}`);
+}
+
+function profile(text: string, says: string, file: string): GuideLine {
+  const check: Check = async (reader) => {
+    await reader.type(text, {}, scaled({ SECONDS_LONG: "1" }, {}));
+    await expectProfile(reader, `bench-results/${reports(reader).find((name) => name.endsWith(file))}`);
+  };
+  return benchLine(text, says, check, `${fewJobs}; ${pprofNote}`);
+}
 
 export const usageBench: readonly GuideSection[] = [
   {
     guide: "usage.md",
     title: "Benchmarks",
     lines: [
-      line(
+      benchLine(
         "bin/corvo bench --server http://localhost:8080 --protocol rpc --jobs 10000",
         "measures a running server",
         async (reader, text) => {
-          expect(await reader.type(text)).toMatch(/completed: 10000\/10000/);
+          expect(await reader.type(text)).toContain(completed(10_000));
         },
       ),
-      line(
+      benchLine(
         "bin/corvo bench --server http://localhost:8080 --combined --jobs 100000",
         "adds, fetches and completes at the same time",
         async (reader, text) => {
-          expect(await reader.type(text)).toMatch(/combined.*completed: 100000\/100000/s);
+          expect(await reader.type(text)).toMatch(`combined\n  ${completed(100_000)}`);
         },
       ),
-      line("bin/corvo bench --save baseline.json", "keeps the result", async (reader, text) => {
+      benchLine("bin/corvo bench --save baseline.json", "keeps the result", async (reader, text) => {
         await reader.type(text);
         expect(JSON.parse(readFileSync(join(reader.folder, "baseline.json"), "utf8"))).toMatchObject({
-          enqueue: { completed: 10_000 },
+          enqueue: { completed: scaled(benchJobsInTest, 10_000) },
         });
       }),
-      line("bin/corvo bench --compare baseline.json", "prints the change", async (reader, text) => {
+      benchLine("bin/corvo bench --compare baseline.json", "prints the change", async (reader, text) => {
         expect(await reader.type(text)).toMatch(/^enqueue +\| ops\/sec +\|.* %$/m);
       }),
-      line(
+      benchLine(
         "./scripts/bench-modes.sh",
         "measures all log stores",
         measures(/modes-segments-s1\.json$/, /modes-level-s1\.json$/),
       ),
-      line(
+      benchLine(
         `STORES=badger SHARDS="1 4" ./scripts/bench-modes.sh`,
         "measures the named stores and numbers of shards",
         async (reader, text) => {
-          const said = await reader.type(text, {}, { JOBS: "2000" });
+          const said = await reader.type(text);
           expect(said).toMatch(/from 1 to 4 shards.*^enqueue +\| ops\/sec +\|[^\n]* %$/ms);
           const report = reports(reader).find((name) => name.endsWith("modes-badger-s4.json"));
           expect(readFileSync(join(reader.folder, "bench-results", report!), "utf8")).toMatch(/"worker_queues": ?true/);
         },
       ),
-      line(
+      benchLine(
         `STORES=badger SHARDS="4" ./scripts/bench-modes.sh`,
         "measures four shards",
         measures(/modes-badger-s4\.json$/),
       ),
-      line("PRESET=cluster ./scripts/bench-modes.sh", "measures three nodes", async (reader, text) => {
-        const few = { JOBS: "2000", STORES: "segments" };
-        expect(await reader.type(text, {}, few)).toMatch(/^node-3 +Follower.*ops\/sec: \d+/ms);
+      benchLine("PRESET=cluster ./scripts/bench-modes.sh", "measures three nodes", async (reader, text) => {
+        expect(await reader.type(text, {}, oneStore)).toMatch(/^node-3 +Follower.*ops\/sec: \d+/ms);
       }),
-      line(
+      benchLine(
         "COMBINED=true JOBS=100000 ./scripts/bench-modes.sh",
         "adds and completes at the same time",
         async (reader, text) => {
-          const said = await reader.type(text, {}, { STORES: "segments" });
-          expect(said).toMatch(/combined.*completed: 100000\/100000/s);
+          const said = await reader.type(text, {}, oneStore);
+          expect(said).toMatch(`combined\n  ${completed(100_000)}`);
         },
       ),
-      line(
+      series(
         "./scripts/bench-baseline.sh",
         "measures the standard series",
-        begins(/bench-results\/\w+\/standard-separate-w2-c8-s1-n1-j50000\.json/),
+        12,
+        /bench-results\/\w+\/standard-separate-w2-c8-s1-n1-j50000\.json/,
       ),
-      line(
+      benchLine(
         "./scripts/bench-baseline.sh quick",
         "measures a short series",
         measures(/quick-separate-.*\.json$/, /quick-combined-.*\.json$/),
       ),
-      line("./scripts/bench-baseline.sh full", "measures the long series", begins(/full-separate-.*j100000\.json/)),
-      line(
+      series("./scripts/bench-baseline.sh full", "measures the long series", 32, /full-separate-.*j100000\.json/),
+      series(
         "CI=true ./scripts/bench-baseline.sh standard",
         "measures a series that a small machine bears",
-        begins(/standard-separate-.*j10000\.json/),
+        8,
+        /standard-separate-.*j10000\.json/,
       ),
-      line(
+      series(
         "STORE=pebble ./scripts/bench-baseline.sh",
         "measures with another log store",
-        begins(/standard-separate-.*-pebble\.json/),
+        12,
+        /standard-separate-.*-pebble\.json/,
       ),
       line(
         "./scripts/bench-compare.sh bench-results/abc1234 bench-results/def5678",
         "compares two series",
         async (reader, text) => {
-          const folder = `bench-results/${readdirSync(join(reader.folder, "bench-results"))[0]}`;
-          const names = { "bench-results/abc1234": folder, "bench-results/def5678": folder };
-          expect(await reader.type(text, names)).toMatch(/^== quick-combined-.*^combined +\| ops\/sec .* 0\.0 %$/ms);
+          await reader.type("mkdir abc1234 && cp bench-results/*/quick-* abc1234 && cp -r abc1234 def5678");
+          await reader.type("mv abc1234 def5678 bench-results");
+          expect(await reader.type(text)).toMatch(/^== quick-combined-.*^combined +\| ops\/sec .* 0\.0 %$/ms);
         },
       ),
-      line("./scripts/bench-profile.sh", "takes a CPU profile under load", profiles("cpu")),
-      line("PROFILE_TYPE=heap ./scripts/bench-profile.sh", "takes a heap profile under load", profiles("heap")),
+      profile("./scripts/bench-profile.sh", "takes a CPU profile under load", "cpu.prof"),
+      profile("PROFILE_TYPE=heap ./scripts/bench-profile.sh", "takes a heap profile under load", "heap.prof"),
     ],
   },
 ];
-
-function profiles(type: string): Check {
-  return async (reader, text) => {
-    await reader.type(text, {}, { SECONDS_LONG: "1", JOBS: "20000" });
-    const top = await reader.type(`go tool pprof -top -nodecount=5 bench-results/*/${type}.prof`);
-    expect(top).toMatch(/flat +flat%.*\d+(\.\d+)?%/s);
-  };
-}

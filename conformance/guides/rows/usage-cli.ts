@@ -108,7 +108,7 @@ export const usageCli: readonly GuideSection[] = [
         const queue = reader.queue();
         await reader.job("pending", queue);
         await reader.type(text, { "<queue>": queue });
-        expect((await reader.rest.post("fetch", { queues: [queue], worker_id: "w", timeout: 1 })).status).toBe(204);
+        expect(await reader.findsJob(queue)).toBe(false);
       }),
       line("corvo resume <queue>", "hands them out again", async (reader, text) => {
         const queue = reader.queue();

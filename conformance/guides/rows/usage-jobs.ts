@@ -1,11 +1,8 @@
 import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
-import { goProgram } from "../go-programs.js";
+import { goLine } from "../go-programs.js";
 import { until } from "../reader.js";
 import { type Check, type GuideSection, line, ours } from "../row.js";
-
-const goStream = goProgram("TestGuideStream");
-const goWorker = goProgram("TestGuideWorker");
 
 const order =
   (higher: string, lower: string): Check =>
@@ -36,12 +33,20 @@ export const usageJobs: readonly GuideSection[] = [
         stream.end();
         expect([acked, await reader.state(jobs[0].jobId)]).toEqual([1, "completed"]);
       }),
-      line("stream := wc.OpenLifecycleStream(ctx)", "opens such a stream from Go", goStream),
-      line("stream.Exchange(worker.LifecycleRequest{…})", "sends one frame and returns its answer", goStream),
-      line("client.NewWorker(client.WorkerConfig{…})", "a worker with queues, concurrency and key", goWorker),
-      line("w.Register(queue, handler)", "acks when the handler returns nil, fails on an error", goWorker),
-      line("ctx.Progress, ctx.Checkpoint, ctx.Cancelled", "what a handler reports and asks", goWorker),
-      line("w.Start(context.Background())", "blocks, and handles SIGTERM", goWorker),
+      goLine("stream := wc.OpenLifecycleStream(ctx)", "opens such a stream from Go", "TestGuideStream"),
+      goLine(
+        "stream.Exchange(worker.LifecycleRequest{…})",
+        "sends one frame and returns its answer",
+        "TestGuideStream",
+      ),
+      goLine(
+        "client.NewWorker(client.WorkerConfig{…})",
+        "a worker with queues, concurrency and key",
+        "TestGuideWorker",
+      ),
+      goLine("w.Register(queue, handler)", "acks when the handler returns nil, fails on an error", "TestGuideWorker"),
+      goLine("ctx.Progress, ctx.Checkpoint, ctx.Cancelled", "what a handler reports and asks", "TestGuideWorker"),
+      goLine("w.Start(context.Background())", "blocks, and handles SIGTERM", "TestGuideWorker"),
     ],
   },
   {
@@ -53,6 +58,7 @@ export const usageJobs: readonly GuideSection[] = [
       line("active → retrying → pending", "when it fails and attempts are left", async (reader) => {
         const queue = reader.queue();
         const id = await reader.job("retrying", queue, { retry_base_delay: "1s" });
+        await reader.main.advance(2000);
         expect((await reader.rest.take(queue, 30)).job_id).toBe(id);
       }),
       line("active → dead", "when it fails for the last time", (reader) => reader.job("dead")),
@@ -64,13 +70,16 @@ export const usageJobs: readonly GuideSection[] = [
           const queue = reader.queue();
           const id = await reader.rest.add(queue, { max_retries: 1 });
           await reader.rest.take(queue, 1);
+          await reader.main.advance(1001);
           await until(async () => (await reader.state(id)) !== "active");
           expect(await reader.rest.job(id)).toMatchObject({ state: "dead", errors: [{ error: "lease expired" }] });
         },
       ),
       line("scheduled → pending", "when its time has come", async (reader) => {
         const queue = reader.queue();
-        const id = await reader.job("scheduled", queue, { scheduled_at: new Date(Date.now() + 1500).toISOString() });
+        const scheduled_at = new Date(reader.main.nowMs() + 2000).toISOString();
+        const id = await reader.job("scheduled", queue, { scheduled_at });
+        await reader.main.advance(2000);
         expect((await reader.rest.take(queue, 30)).job_id).toBe(id);
       }),
       line("held → pending", "when it is approved", async (reader) => {

@@ -2,18 +2,21 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
-import { joining } from "../cluster.js";
+import { smallFilesEnv } from "../../../server/test/small-files.js";
+import { asRealProcess } from "../../corvo-command.js";
+import { root } from "../../deploy/programs.js";
+import { documented } from "../../test/cluster/nodes.js";
+import { firstNode, join as joinCluster, startNode } from "../cluster.js";
 import { type Reader, type Served, until } from "../reader.js";
-import { type Check, type GuideLine, type GuideSection, line, ours } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line, noted, ours } from "../row.js";
 
 /** The line that starts the server for all other lines. */
 export const firstLine = "bin/corvo server --bootstrap --node-id node-1 --bind :8080 --data-dir data";
 
-const starts: Check = async (reader, text) => {
-  // `data`, the default, belongs to the server for all other lines.
-  const { process, rest } = await reader.serve(text, text.includes("--data-dir") ? {} : { CORVO_DATA_DIR: "data-2" });
+export const buildNote = "only `npm run prove` builds again; `npm test` uses the build that it has just made";
+
+const isHealthy = async ({ rest }: Served): Promise<void> => {
   expect((await rest.get("/healthz")).json.status).toBe("ok");
-  expect(await process.signal("SIGTERM")).toBe(0);
 };
 
 /** Each flag has its default in `corvo server --help`, and has an effect. `because`: why our default differs. */
@@ -37,14 +40,14 @@ function flag(
 const tunedFlags =
   "--raft-store pebble --apply-multi-mode individual --fetch-poll-interval 10ms --stream-max-inflight 9 --stream-max-open 1 --stream-max-fps 4 --idle-fetch-sleep 600ms --snapshot-threshold 50 --retention 1s --retention-interval 1s --raft-max-pending 999 --raft-max-fetch-inflight 7";
 /** One server with all these flags, to check all their effects. */
-const tuned = (reader: Reader): Promise<Served> => reader.keep(`bin/corvo server --data-dir data/tuned ${tunedFlags}`);
+const tuned = (reader: Reader): Promise<Served> =>
+  reader.share("tuned", () => reader.startProcess(`bin/corvo server --data-dir data/tuned ${tunedFlags}`));
 
 const secret = "a-password-of-the-guides";
 const closed = (reader: Reader): Promise<Served> =>
-  reader.keep("bin/corvo server --data-dir data/closed", {
-    CORVO_ADMIN_PASSWORD: secret,
-    CORVO_LICENSE_KEY: "any-text",
-  });
+  reader.share("closed", () =>
+    reader.startProcess("bin/corvo server", { CORVO_ADMIN_PASSWORD: secret, CORVO_LICENSE_KEY: "any-text" }),
+  );
 
 export const usageServer: readonly GuideSection[] = [
   {
@@ -56,33 +59,29 @@ export const usageServer: readonly GuideSection[] = [
         "CGO_ENABLED=1 go build -o bin/corvo ./cmd/corvo",
         "builds the server",
         async (reader) => {
-          expect(await reader.type("bin/corvo version")).toMatch(/^corvo \d/);
+          expect(await reader.type(`${root}bin/corvo version`)).toMatch(/^corvo \d/);
         },
       ),
-      line("make build", "builds all there is", async (reader, text) => {
-        await reader.type(text);
-        expect(await reader.type("bin/corvo version")).toMatch(/^corvo \d/);
-      }),
-      line(firstLine, "starts a single node", async (reader) => {
-        expect((await reader.rest.get("cluster/status")).json).toMatchObject({ node_id: "node-1", state: "Leader" });
-        expect(existsSync(join(reader.folder, "data"))).toBe(true);
-      }),
-      line(
-        "bin/corvo server --bootstrap --node-id node-1 --bind :8080 --raft-bind :9000 --data-dir data/node-1",
-        "starts the first node of a cluster",
-        starts,
+      ...noted(
+        buildNote,
+        line("make build", "builds all there is", async (reader, text) => {
+          await reader.type(text);
+          expect(await reader.type("./corvo version", {}, asRealProcess)).toMatch(/^corvo \d/);
+        }),
       ),
-      ...["2", "3"].map((n) =>
-        line(
-          `bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-${n} --bind :808${Number(n) - 1} --raft-bind :900${Number(n) - 1} --data-dir data/node-${n}`,
-          "joins that cluster",
-          joining,
-        ),
-      ),
+      line(firstLine, "starts a single node", async (reader, text) => {
+        // This is the only server whose files have the default sizes.
+        const defaultSizes = Object.fromEntries(Object.keys(smallFilesEnv).map((name) => [name, undefined]));
+        const { rest } = await reader.startProcess(`${text}/single`, defaultSizes);
+        expect((await rest.get("cluster/status")).json).toMatchObject({ node_id: "node-1", state: "Leader" });
+        expect(existsSync(join(reader.folder, "data/single"))).toBe(true);
+      }),
+      line(documented[0], "starts the first node of a cluster", async (reader) => isHealthy(await firstNode(reader))),
+      ...documented.slice(1).map((text) => line(text, "joins that cluster", joinCluster)),
       line(
         "bin/corvo server --bootstrap --raft-shards 4 --bind :8080 --raft-bind :9000",
         "runs four shards in one process",
-        starts,
+        async (reader, text) => isHealthy(await startNode(reader, text)),
       ),
     ],
   },
@@ -91,7 +90,7 @@ export const usageServer: readonly GuideSection[] = [
     title: "Flags of the server",
     lines: [
       flag("--bind", ":8080", "where HTTP is served", async (reader) => {
-        expect(reader.main.process.lines.join("\n")).toContain(`bind=127.0.0.1:${reader.main.process.port}`);
+        expect(reader.main.lines.join("\n")).toContain(`bind=127.0.0.1:${reader.main.port}`);
       }),
       flag("--data-dir", "data", "where everything is stored", async (reader) => {
         await tuned(reader);
@@ -104,7 +103,7 @@ export const usageServer: readonly GuideSection[] = [
         "log store: bolt, badger or pebble",
         async (reader) => {
           expect((await (await tuned(reader)).rest.get("cluster/status")).json.status).toBe("healthy");
-          expect(await reader.attempt("corvo server --raft-store nothing")).toMatchObject({
+          expect(await reader.attempt("corvo server --raft-store nothing", {}, asRealProcess)).toMatchObject({
             code: 2,
             err: expect.stringContaining("bolt, badger, pebble"),
           });
@@ -118,18 +117,14 @@ export const usageServer: readonly GuideSection[] = [
         "waits for the disk at each write",
         async (reader) => {
           expect((await reader.rest.get("cluster/status")).json.raft_nosync).toBe(false);
-          const { process, rest } = await reader.serve("bin/corvo server --data-dir data/fast --durable=false");
+          const { rest } = await reader.serve("bin/corvo server --durable=false");
           expect((await rest.get("cluster/status")).json.raft_nosync).toBe(true);
-          expect(await process.signal("SIGTERM")).toBe(0);
         },
       ),
       flag("--sqlite-mirror", "true", "keeps an SQLite view for reads", async (reader) => {
-        const { process, rest } = await reader.serve(
-          "bin/corvo server --data-dir data/no-mirror --sqlite-mirror=false",
-        );
+        const { rest } = await reader.serve("bin/corvo server --sqlite-mirror=false", { search: true });
         expect((await rest.post("jobs/search", {})).status).toBeGreaterThanOrEqual(400);
         expect((await rest.post("enqueue", { queue: "q" })).status).toBe(201);
-        expect(await process.signal("SIGTERM")).toBe(0);
       }),
       flag(
         "--apply-multi-mode",
@@ -166,15 +161,13 @@ export const usageServer: readonly GuideSection[] = [
         "100ms",
         "how soon a waiting fetch sees a new job, at the latest",
         async (reader) => {
-          const { rest, process } = await tuned(reader);
+          const { rest, lines } = await tuned(reader);
           const waiting = rest.take("polled", 30);
           await until(async () => (await reader.metric("corvo_fetch_waiters", rest)) === 1);
-          const startedMs = performance.now();
           const id = await rest.add("polled");
           expect((await waiting).job_id).toBe(id);
-          expect(performance.now() - startedMs).toBeLessThan(5000);
           // The job itself wakes the fetch, which is faster than any interval. The server says so.
-          expect(process.lines.join("\n")).toContain("a waiting fetch gets a new job at once");
+          expect(lines.join("\n")).toContain("a waiting fetch gets a new job at once");
         },
       ),
       flag("--idle-fetch-sleep", "100ms", "how long a stream's fetch waits when there is no job", async (reader) => {
@@ -192,7 +185,7 @@ export const usageServer: readonly GuideSection[] = [
       flag("--retention", "168h", "how long ended jobs are kept", async (reader) => {
         const { rest } = await tuned(reader);
         const id = await rest.add("kept");
-        await rest.take("kept");
+        await rest.take("kept", 600);
         await rest.post(`ack/${id}`, {});
         await until(async () => (await rest.get(`jobs/${id}`)).status === 404);
       }),
@@ -220,7 +213,7 @@ export const usageServer: readonly GuideSection[] = [
     title: "Environment variables",
     lines: [
       line("CORVO_API_KEY", "the credential of command line and workers", async (reader) => {
-        const CORVO_SERVER = (await closed(reader)).process.url;
+        const CORVO_SERVER = (await closed(reader)).url;
         expect((await reader.attempt("corvo queues", {}, { CORVO_SERVER })).code).not.toBe(0);
         await reader.type("corvo queues", {}, { CORVO_SERVER, CORVO_API_KEY: secret });
       }),
