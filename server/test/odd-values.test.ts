@@ -36,31 +36,26 @@ test("an expiry after the year 9999 is shown as the end of that year", async () 
   expect(jobs).toContainEqual(expect.objectContaining({ id: jobId, expire_at: end }));
 });
 
-test("a filter with the tag __proto__ is refused, not taken without that condition", async () => {
+test("the tag __proto__ is a condition of a filter like any other", async () => {
   const { rest, url } = server;
   const queue = "tagged";
-  const id = await rest.add(queue, {});
-  const filter = { queue, tags: JSON.parse('{"__proto__": "x"}') };
-  const long = { ...filter, state: ["pending", ...Array(7).fill("x".repeat(10_000))] };
-  for (const [path, body, field] of [
-    ["jobs/search", filter, "tags"],
-    ["jobs/bulk", { action: "delete", filter }, "filter.tags"],
-    ["jobs/bulk", { action: "delete", filter: long }, "filter.tags"],
-  ] as const) {
-    const { status, json } = await rest.post(path, body);
-    expect([status, json.field]).toEqual([400, field]);
-  }
-  const refusal = "filter.tags cannot have the key __proto__";
+  const tags = JSON.parse('{"__proto__": "x"}');
+  const filter = { queue, tags };
   const transport = createConnectTransport({ baseUrl: url, httpVersion: "1.1", useBinaryFormat: true });
-  await expect(createClient(BulkService, transport).bulk({ action: "delete", filter })).rejects.toThrow(refusal);
-  const inJson = await fetch(`${url}/corvo.v1.BulkService/Bulk`, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ action: "delete", filter }),
-  });
-  expect(await inJson.json()).toMatchObject({ code: "invalid_argument", message: refusal });
-  expect((await rest.job(id)).state).toBe("pending");
-  expect((await rest.post("jobs/search", { queue, tags: { kind: "__proto__" } })).json.jobs).toEqual([]);
+  const body = { action: "delete", filter };
+  const other = await rest.add(queue, {});
+  for (const deleteTagged of [
+    () => rest.post("jobs/bulk", body),
+    () => rest.post("jobs/bulk", { ...body, padding: "x".repeat(70_000) }), // A long body is read in steps.
+    () => rest.post("/corvo.v1.BulkService/Bulk", body, { "content-type": "application/json" }),
+    () => createClient(BulkService, transport).bulk(body),
+  ]) {
+    const id = (await rest.post("enqueue", { queue, tags })).json.job_id;
+    await server.idle();
+    expect((await rest.post("jobs/search", filter)).json.jobs).toMatchObject([{ id }]);
+    await deleteTagged();
+    expect([(await rest.get(`jobs/${id}`)).status, (await rest.get(`jobs/${other}`)).status]).toEqual([404, 200]);
+  }
 });
 
 test("a byte order mark at the start of a name stays: the queue is not taken for another one", async () => {

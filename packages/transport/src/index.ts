@@ -12,7 +12,6 @@ export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cur
 export { jsonExcess } from "./core/json-guard.js";
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
-export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";
 export { endOnlyWhenComplete, isCutOff, resetStream } from "./core/reset-stream.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { detachChunks } from "./core/small-chunks.js";

@@ -15,7 +15,6 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { messageParts, partsRefusal } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import { toRpcError } from "./context.js";
-import { checkMapKeys } from "./dropped-key.js";
 
 /** Keeping an unknown field of 2 bytes takes 300: a body of 16 MiB would take all memory. */
 const known = { readUnknownFields: false };
@@ -54,7 +53,6 @@ export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array
 function checkParts(schema: DescMessage, bytes: Uint8Array): void {
   const refusal = partsRefusal(schema, bytes);
   if (refusal !== undefined) throw toRpcError(refusal);
-  checkMapKeys(schema, bytes);
 }
 
 function malformed(schema: DescMessage): RpcError {

@@ -2,14 +2,7 @@ import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { optionOf } from "../options.js";
 import { extensions } from "../rest/plan.js";
 import type { RestFieldRules } from "../rest/rules.js";
-import { type RpcError, refused } from "../rpc.js";
-
-/** protobuf-es drops this key of a map without an error, and a filter without one of its tags matches more than intended. */
-export const droppedKey = "__proto__";
-
-export function droppedKeyError(field: string): RpcError {
-  return refused("INVALID_VALUE", `${field} cannot have the key ${droppedKey}`, { field });
-}
+import { refused } from "../rpc.js";
 
 /** Fields of a message that reject unknown members (`known_only`), by both spellings of their names. */
 type StrictFields = ReadonlyMap<string, StrictField>;
@@ -17,8 +10,7 @@ type StrictFields = ReadonlyMap<string, StrictField>;
 interface StrictField {
   /** Name in the proto, for error messages. */
   name: string;
-  /** `scalars`: a map without messages. */
-  kind: "one" | "list" | "map" | "scalars";
+  kind: "one" | "list" | "map";
   /** All known members of its message. Undefined: unknown members are ignored. */
   known: ReadonlySet<string> | undefined;
   inner: StrictFields | undefined;
@@ -29,9 +21,6 @@ export function strictFields(message: DescMessage, above: readonly DescMessage[]
   if (above.includes(message)) return undefined; // reported at its first occurrence
   const strict = new Map<string, StrictField>();
   for (const field of message.fields) {
-    if (field.fieldKind === "map" && field.mapKind === "scalar")
-      for (const name of spellings(field))
-        strict.set(name, { name: field.name, kind: "scalars", known: undefined, inner: undefined });
     if (field.message === undefined) continue;
     const known = optionOf<RestFieldRules>(field, extensions.field)?.knownOnly
       ? new Set(field.message.fields.flatMap(spellings))
@@ -59,7 +48,6 @@ export function rejectUnknownFields(fields: StrictFields, json: unknown, path = 
     const field = fields.get(key);
     if (field === undefined) continue;
     const at = path + field.name;
-    if (field.kind === "scalars" && Object.hasOwn(Object(value), droppedKey)) throw droppedKeyError(at);
     if (field.kind === "list" && Array.isArray(value))
       for (const [i, one] of value.entries()) within(field, one, `${at}[${firstItem + i}].`);
     else if (field.kind === "map" && typeof value === "object" && value !== null) {
