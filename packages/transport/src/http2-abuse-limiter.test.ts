@@ -14,7 +14,7 @@ test.each([
   [false, 1],
   [true, 0],
 ])(
-  "a connection that becomes quiet gets a PING, unless its session is destroyed and only its end is still to come (%s)",
+  "a connection gets a PING in its time, unless its session is destroyed and only its end is still to come (%s)",
   (destroyed, expected) => {
     let pings = 0;
     const session = Object.assign(new EventEmitter(), { destroyed: false, ping: () => ++pings > 0 });
@@ -27,9 +27,8 @@ test.each([
         socket: Object.assign(new EventEmitter(), { bytesRead: 1 }),
       } as unknown as SocketGuard,
     );
-    guard.check(clock.monotonicMs()); // bytes arrived
     session.destroyed = destroyed;
-    guard.check(clock.monotonicMs());
+    guard.check(clock.monotonicMs() + transportLimits.keepaliveMs + 1);
     expect(pings).toBe(expected);
   },
 );

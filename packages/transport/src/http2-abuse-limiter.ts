@@ -51,12 +51,8 @@ interface Session {
   pongPending: boolean;
   /** Bytes written until the last check. Only kept after a GOAWAY. */
   written: number;
-  /** Bytes written until the last check, if that found frames queued for a free socket. */
-  queuedAt: number | undefined;
-  /** Number of received bytes at the last PING response or the last check. */
+  /** Bytes received until the last check. */
   read: number;
-  /** True: bytes were received since the last PING. */
-  active: boolean;
 }
 
 /** It counts either towards the memory of its caller, or among the streams of strangers. */
@@ -77,9 +73,7 @@ const headerBytesPerReset = 4096;
 
 /**
  * Watches every HTTP/2 session: counts repeated resets, PING and SETTINGS frames and destroys abusive sessions, closes
- * idle ones, and detects dead peers by PING. After a protocol error nghttp2 sends a GOAWAY and stops reading, but Node 20
- * reports nothing and keeps the session with all its streams, even if the client has disconnected. Therefore a quiet
- * connection also gets a PING, which nghttp2 does not send in a session that has ended.
+ * idle ones, and detects dead peers by PING.
  */
 export class Http2AbuseLimiter {
   readonly #sessions = new Map<Http2Session, Session>();
@@ -100,7 +94,7 @@ export class Http2AbuseLimiter {
     const nowMs = this.clock.monotonicMs();
     const isHeard = (id: number, isNew: boolean): boolean =>
       isNew ? !session.closed : guarded.streams.get(id)?.closed === false;
-    // A stream that has been answered reports no reset. nghttp2 counts it, and at its own limit ends the session without a word to Node.
+    // A stream that has been answered reports no reset, so the RST_STREAM frames are counted as well.
     const resetFrames = new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs);
     const reset = (): void => {
       if (!resetFrames.take(this.clock.monotonicMs())) this.destroy(guarded, "rapid reset");
@@ -121,9 +115,7 @@ export class Http2AbuseLimiter {
       pingedMs: nowMs,
       pongPending: false,
       written: 0,
-      queuedAt: undefined,
       read: 0,
-      active: false,
     };
     this.#sessions.set(session, guarded);
     connection.whenKnown(() => {
@@ -243,7 +235,6 @@ export class Http2AbuseLimiter {
       const { bytesRead } = guarded.connection.socket;
       const quiet = bytesRead === guarded.read;
       guarded.read = bytesRead;
-      guarded.active ||= !quiet;
       if (blockAgeMs(guarded, nowMs) > headersTimeoutMs) {
         this.destroy(guarded, "header blocks");
       } else if (guarded.session.closed) {
@@ -251,28 +242,22 @@ export class Http2AbuseLimiter {
         const { bytesWritten } = guarded.connection.socket;
         if (!quiet || bytesWritten !== guarded.written) guarded.pingedMs = nowMs;
         guarded.written = bytesWritten;
-        if (isOver(guarded)) this.destroy(guarded, "protocol error");
-        else if (nowMs - guarded.pingedMs > keepaliveMs + idleTimeoutMs) this.destroy(guarded, "keepalive");
+        if (nowMs - guarded.pingedMs > keepaliveMs + idleTimeoutMs) this.destroy(guarded, "keepalive");
       } else if (guarded.streams.size === 0 && nowMs - guarded.idleSinceMs > idleTimeoutMs) {
         guarded.session.close();
       } else if (guarded.pongPending) {
         // Received data prove that the peer is alive. Its response can be delayed by a long transfer.
         if (!quiet) guarded.pingedMs = nowMs;
-        if (isOver(guarded)) this.destroy(guarded, "protocol error");
-        else if (nowMs - guarded.pingedMs > keepaliveTimeoutMs) this.destroy(guarded, "keepalive");
-      } else if ((guarded.active && quiet) || nowMs - guarded.pingedMs > keepaliveMs) {
+        if (nowMs - guarded.pingedMs > keepaliveTimeoutMs) this.destroy(guarded, "keepalive");
+      } else if (nowMs - guarded.pingedMs > keepaliveMs) {
         this.#ping(guarded, nowMs);
       }
     }
   }
 
   #ping(guarded: Session, nowMs: number): void {
-    guarded.active = false;
     guarded.pingedMs = nowMs;
-    guarded.pongPending = guarded.session.ping(() => {
-      guarded.pongPending = false;
-      guarded.read = guarded.connection.socket.bytesRead;
-    });
+    guarded.pongPending = guarded.session.ping(() => (guarded.pongPending = false));
   }
 
   /** Sends GOAWAY to all sessions. Each closes when its streams have ended. */
@@ -301,18 +286,4 @@ function blockAgeMs(guarded: Session, nowMs: number): number {
   if (block === undefined || block !== guarded.block) guarded.blockSinceMs = nowMs;
   guarded.block = block;
   return nowMs - guarded.blockSinceMs;
-}
-
-/**
- * True: frames are queued and nothing was written since the last check, although the socket is free. So nghttp2 has ended the session. One
- * check cannot show that, because a working session writes its frames only after the timers of a turn.
- */
-function isOver(guarded: Session): boolean {
-  const { session, connection, queuedAt } = guarded;
-  const { _handle } = connection.socket as unknown as {
-    _handle?: { writeQueueSize: number; bytesWritten: number } | null;
-  };
-  const isQueued = (session.state.outboundQueueSize ?? 0) > 0 && _handle?.writeQueueSize === 0;
-  guarded.queuedAt = isQueued ? _handle.bytesWritten : undefined;
-  return isQueued && guarded.queuedAt === queuedAt;
 }

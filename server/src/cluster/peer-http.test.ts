@@ -5,6 +5,7 @@ import { ManualClock } from "@corvo/protocol";
 import { type Listener, TlsLinks } from "@corvo/raft";
 import { resetStream } from "@corvo/transport";
 import { afterEach, expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { PeerHttp } from "./peer-http.js";
 
 const opened: PeerHttp[] = [];
@@ -121,7 +122,7 @@ test("many cancelled requests end no other one", () =>
 test("many malformed requests end no other one", () =>
   besideRequest(async (send, _serve, address) => {
     const malformed = () => closed(send.request(address, { ":path": "/", ":authority": "a b" }));
-    for (let i = 0; i < 11; i++) await Promise.all(Array.from({ length: 100 }, malformed));
+    for (let i = 0; i < scaled(11, 130); i++) await Promise.all(Array.from({ length: 100 }, malformed));
   }));
 
 test.each(["response", "request"])("a connection stays usable after 320 MB were cancelled in a %s", async (part) => {

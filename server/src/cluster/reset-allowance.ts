@@ -1,7 +1,10 @@
 import type { ClientHttp2Stream } from "node:http2";
 import type { Clock } from "@corvo/protocol";
 
-/** Below those of nghttp2, which are 1,000 and 33. */
+/**
+ * These stay below nghttp2's limits on resets, which are 1,000 at once and 33 a second. Node can raise those, but it has no
+ * option for nghttp2's limit on malformed requests. Such requests end with a reset too, so this allowance covers both limits.
+ */
 const resetsBurst = 800;
 const msPerReset = 1000 / 25;
 

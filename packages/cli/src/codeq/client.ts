@@ -40,19 +40,14 @@ export class CodeqApi {
 }
 
 export async function post(url: string, init: RequestInit): Promise<Response> {
-  // Not `AbortSignal.any`: Node 20 can collect a timeout that only such a signal refers to.
-  const end = new AbortController();
-  const timer = setTimeout(() => end.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
-  const stop = (): void => end.abort();
-  init.signal?.addEventListener("abort", stop);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout;
   try {
-    const response = await fetch(url, { ...init, redirect: "follow", signal: end.signal });
+    const response = await fetch(url, { ...init, redirect: "follow", signal });
     return { status: response.status, text: await response.text() };
   } catch (cause) {
+    if (timeout.aborted) throw new CodeqError(`${url}: no response within ${timeoutMs / 1000} s`);
     const { message, cause: inner } = cause as Error;
     throw new CodeqError(`${url}: ${inner instanceof Error ? inner.message : message}`);
-  } finally {
-    clearTimeout(timer);
-    init.signal?.removeEventListener("abort", stop);
   }
 }

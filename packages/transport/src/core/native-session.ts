@@ -6,7 +6,8 @@ import type { Http2Session, Http2Stream } from "node:http2";
  * Node ends the process (`Assertion failed: (current_nghttp2_memory_) == (0)`) when it collects the native part of an HTTP/2 session
  * before that of a stream that still holds headers. A stream holds headers when its peer has begun trailers and not finished them. Node
  * frees an ended stream one turn of the event loop later, or only by garbage collection if a write was in progress, and may collect the
- * session earlier. So any client could end the server. Seen in Node 20, 22 and 24.
+ * session earlier. So any client could end the server. This was seen in earlier releases of Node 24. It depends on the
+ * order of garbage collection, so a test that passes without this defence does not show that it is fixed.
  */
 const sessions = new FinalizationRegistry<object>(() => {});
 
@@ -37,7 +38,7 @@ let isWrapped = false;
  * Lets a session be collected although its peer has never acknowledged its SETTINGS.
  *
  * The native session holds the callback of that frame, and so the session, as a root of the garbage collector. After a protocol error, the
- * session holds the native one through the stack trace of the error, and both stay for ever. Seen in Node 20. Node sends the frame before it
+ * session holds the native one through the stack trace of the error, and both stay for ever. Node sends the frame before it
  * shows the session, so this takes effect from the second session of the process on.
  */
 export function freeSettingsOnClose(session: Http2Session): void {

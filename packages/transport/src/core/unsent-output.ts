@@ -23,7 +23,7 @@ interface Handle {
  *
  * For a part of a chunk, Node gives the socket a pointer that does not keep the chunk alive. When the stream is destroyed,
  * Node reports the write as done. If the socket is blocked, it later sends whatever is in that memory by then, such as
- * requests of other callers with their keys. Seen in Node 20. TLS copies the bytes, and is not affected.
+ * requests of other callers with their keys. Node 24 still does this. TLS copies the bytes, and is not affected.
  */
 export class UnsentOutput {
   readonly #kept: Kept[] = [];

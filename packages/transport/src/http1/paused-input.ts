@@ -6,7 +6,7 @@ const waiting = new WeakMap<Socket, BodyBuffer>();
 
 /**
  * `push` of a socket. A paused socket stops reading at its next chunk, and keeps what still arrives as one. By itself, it would read
- * on until it has 16 KiB: with TLS, that can be 16,000 records of one byte, which take 3 MiB.
+ * on until it has 64 KiB: with TLS, that can be 65,000 records of one byte, which take 12 MiB.
  */
 export function pushJoined(this: Socket, chunk: Buffer | null): boolean {
   if (chunk !== null) noteRead(this, chunk);
