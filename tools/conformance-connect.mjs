@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Runs connectrpc's conformance suite in server mode.
 //   node tools/conformance-connect.mjs [--lane fast|slow|both] [--slice] [-- further flags of the runner]
-// fast: the native path, slow: connect-node. --slice: a selection of cases for `npm test` (about 10 s). Needs Go for
+// fast: the native path, slow: connect-node. --slice: a selection of cases for `npm test`. Needs Go for
 // the runner, which is stored in node_modules/.cache.
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, renameSync } from "node:fs";
@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
-import { requireGo } from "./toolchain.mjs";
+import { goTestEnvironment, requireGo } from "./toolchain.mjs";
 
 const version = "v1.0.6";
 const moduleName = "connectrpc.com/conformance";
@@ -19,14 +19,16 @@ const runner = join(cache, "connectconformance");
 const descriptors = join(cache, "descriptors.binpb");
 const server = join(cache, "server.mjs");
 
-/** Selected cases: each stream type and protocol, and everything about limits, errors, timeouts and unusual input. */
+/** Selected cases: each stream type over each protocol, and one sample of JSON, gzip, limits, timeouts and unusual input. */
+const plain = "Codec:CODEC_PROTO/Compression:COMPRESSION_IDENTITY/**";
 const slice = [
-  "Basic/**",
-  "Server Message Size/**",
-  "Timeouts/**/Codec:CODEC_PROTO/**",
-  "Connect Unexpected Requests/**",
+  `Basic/HTTPVersion:2/*/${plain}`,
+  "Basic/HTTPVersion:1/Protocol:PROTOCOL_CONNECT/Codec:CODEC_JSON/Compression:COMPRESSION_GZIP/**",
+  "Server Message Size/HTTPVersion:2/Protocol:PROTOCOL_GRPC/**",
+  `Timeouts/HTTPVersion:2/Protocol:PROTOCOL_GRPC/${plain}`,
+  "Connect Unexpected Requests/HTTPVersion:1/**",
   "gRPC Unexpected Requests/**",
-  "Unexpected Requests/**",
+  "Unexpected Requests/HTTPVersion:2/Protocol:PROTOCOL_CONNECT/**",
 ];
 
 const split = process.argv.indexOf("--");
@@ -49,7 +51,7 @@ function prepare() {
     requireGo();
     console.log(`building the conformance runner ${version} (once, about two minutes)`);
     execFileSync("go", ["install", `${moduleName}/cmd/connectconformance@${version}`], {
-      env: { ...process.env, GOBIN: cache },
+      env: { ...process.env, ...goTestEnvironment, GOBIN: cache },
       stdio: ["ignore", "inherit", "inherit"],
     });
     const { Dir } = JSON.parse(

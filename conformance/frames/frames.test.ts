@@ -1,31 +1,28 @@
 import { expect, it } from "vitest";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { type ServerProcess, startProcess } from "../../server/test/process.js";
+import { proofSeconds, proving, requestedSeed, scaled, seedOr } from "../../tools/scale.js";
 import { type Amount, besides, type Fuzzed, fuzz } from "./fuzz.js";
 
-/** With CORVO_SEED, only that connection, repeatedly, because its effect can depend on timing. */
-const given = process.env.CORVO_SEED;
-const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1000;
-const first = Number(given ?? process.env.CORVO_FROM_SEED ?? (proveMs > 0 ? Date.now() % 1_000_000_000 : 1));
+const first = seedOr(1);
 /** Until caches are full and code is compiled. */
-const warmUp: Amount = { connections: 2_000 };
-const measured: Amount = proveMs > 0 ? { ms: proveMs } : { connections: 2_000 };
+const warmUp: Amount = { connections: scaled(300, 2_000) };
+const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 });
 /** Node and V8 may remember the last object of a kind. A leak keeps dozens. */
 const keptSocketsMax = 4;
-/** Upper limit for a call of a healthy client, even on a busy machine. */
+/** Upper limit for a call of a healthy client, even on a busy machine. Only a proof checks it. */
 const patienceMs = 5_000;
 const key = "a-key-of-the-frame-fuzzer";
 
-it(`frames of all kinds end their own connection at most, from CORVO_SEED=${first}`, {
-  timeout: proveMs + 900_000,
-}, async () => {
+it(`frames of all kinds end their own connection at most, from CORVO_SEED=${first}`, async () => {
   const server = await startProcess(
     temporaryDirectory(),
     { "rate-limit-enabled": "false", durable: "false", "admin-password": key, "trusted-proxies": "127.0.0.1" },
     { NODE_OPTIONS: `--import ${new URL("settle.mjs", import.meta.url).href}` },
   );
   const run = async (from: number, amount: Amount): Promise<Fuzzed> => {
-    const fuzzed = await fuzz(server.port, key, from, amount, given !== undefined);
+    // With CORVO_SEED, only that connection is played, repeatedly, because its effect can depend on timing.
+    const fuzzed = await fuzz(server.port, key, requestedSeed ?? from, amount, requestedSeed !== undefined);
     const again = `one of these connections: ${fuzzed.last.map((seed) => `CORVO_SEED=${seed}`).join(" ")}\nagain: CORVO_SEED=N npx vitest run conformance/frames`;
     expect(server.gone, `the server ended: ${server.lines.slice(-45).join("\n")}\n${again}`).toBe(false);
     return fuzzed;
@@ -41,7 +38,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
     after,
   );
 
-  expect(slowestMs).toBeLessThan(patienceMs);
+  if (proving) expect(slowestMs).toBeLessThan(patienceMs);
   expect(server.lines.filter((line) => line.includes("level=ERROR")).slice(0, 5)).toEqual([]);
   expect(after).toBeLessThan(before * 1.1);
   expect(await server.signal("SIGTERM")).toBe(0);

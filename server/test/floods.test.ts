@@ -1,5 +1,5 @@
-import { randomBytes } from "node:crypto";
-import { once } from "node:events";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import type { Socket } from "node:net";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -16,71 +16,50 @@ import {
   RST_STREAM,
   uint32,
 } from "../../packages/transport/test/frames.js";
+import { besides, until } from "../../packages/transport/test/healthy.js";
 import { RawHttp1 } from "../../packages/transport/test/http1.js";
 import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
 beforeAll(async () => {
   server = await serve();
-  await server.rest.add("before");
+  await server.rpc.worker.enqueue({ queue: "before" }); // Its connection stays open.
 });
 
-/**
- * Every response should arrive within 50 ms; the slowest is printed. The limit only distinguishes a response from none,
- * because no timeout ends a call this early.
- */
-const boundMs = 20_000;
 const rest = "/api/v1/enqueue";
 const rpc = "/corvo.v1.WorkerService/Enqueue";
 const proto = "application/proto";
 const good = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q" }));
 
-/**
- * Sequential enqueues of a normal client during `abuse`, in the same process, so its calls also wait for the abuser's
- * own work.
- */
-async function besides(abuse: () => Promise<void>): Promise<void> {
-  let over = false;
-  let calls = 0;
-  let slowestMs = 0;
-  const honest = (async () => {
-    while (!over) {
-      const from = performance.now();
-      await server.rpc.worker.enqueue({ queue: "honest" });
-      slowestMs = Math.max(slowestMs, performance.now() - from);
-      calls++;
-    }
-  })();
-  await abuse();
-  over = true;
-  await honest;
-  console.log(`  beside it: ${calls} enqueues, slowest ${slowestMs.toFixed(0)} ms`);
-  expect(slowestMs).toBeLessThan(boundMs);
-}
-
 async function flood(raw: RawHttp2, bite: (i: number) => Buffer, bitesMax: number): Promise<void> {
   for (let i = 0; i < bitesMax && !raw.closed; i++) {
-    if (!raw.socket.write(bite(i))) await Promise.race([once(raw.socket, "drain"), once(raw.socket, "close")]);
+    if (!raw.socket.write(bite(i)))
+      await new Promise((resolve) => raw.socket.once("drain", resolve).once("close", resolve));
     await new Promise((resolve) => setImmediate(resolve));
   }
   await raw.untilClosed();
 }
 
-/** Sockets, timers and streams of this process. */
-const handles = (): number =>
-  process.getActiveResourcesInfo().filter((name) => name !== "Immediate" && name !== "FSReqCallback").length;
+/** Runs an attack beside a healthy client, and waits until the server has closed every socket of the attacker. */
+async function attack(run: () => Promise<void>): Promise<void> {
+  const sockets: Socket[] = [];
+  const onSocket = (message: unknown): number => sockets.push((message as { socket: Socket }).socket);
+  await besides(server.url, async () => {
+    subscribe("net.server.socket", onSocket);
+    await run().finally(() => unsubscribe("net.server.socket", onSocket));
+  });
+  expect(sockets).not.toEqual([]);
+  await until(() => sockets.every(({ closed }) => closed));
+}
 
 describe("floods end their own connection only", () => {
   const open = async (run: (raw: RawHttp2) => Promise<void>): Promise<void> => {
-    const before = handles();
-    await besides(async () => {
+    await attack(async () => {
       const raw = await RawHttp2.open(server.port);
       raw.onFrame = () => {};
       await run(raw);
       expect(raw.closed).toBe(true);
     });
-    // Eventually, everything that the abuser opened is closed. The test's timeout limits the wait.
-    while (handles() > before) await new Promise((resolve) => setTimeout(resolve, 5));
     expect(server.lines.some((line) => line.includes("internal error"))).toBe(false);
   };
 
@@ -123,7 +102,7 @@ describe("floods end their own connection only", () => {
         200,
       ),
     );
-    while (!/corvo_fetch_waiters 0$/m.test((await server.rest.get("metrics")).text));
+    await server.whenFetchesWait(0);
     const id = await server.rest.add("poll");
     expect((await server.rest.job(id)).state).toBe("pending");
   });
@@ -141,21 +120,19 @@ describe("floods end their own connection only", () => {
 
   it("PING without end", async () => {
     await open((raw) =>
-      flood(raw, () => Buffer.concat(Array.from({ length: 100 }, () => frame(PING, 0, 0, randomBytes(8)))), 400),
+      flood(raw, () => Buffer.concat(Array.from({ length: 100 }, () => frame(PING, 0, 0, Buffer.alloc(8)))), 400),
     );
   });
 
   it("connections that say nothing, half a request, or leave in the middle", async () => {
-    const before = handles();
-    await besides(async () => {
+    await attack(async () => {
       const raws = await Promise.all(Array.from({ length: 60 }, () => RawHttp1.open(server.port)));
       for (const [i, raw] of raws.entries()) {
         if (i % 3 === 0) raw.write("POST /api/v1/enqueue HT");
         if (i % 3 === 1) raw.write(`POST ${rest} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n{"queue":`);
       }
-      await server.rest.get("/healthz");
+      await server.rpc.worker.getServerInfo({});
       for (const raw of raws) raw.destroy();
     });
-    while (handles() > before) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 });

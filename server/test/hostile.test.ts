@@ -7,6 +7,7 @@ import { EnqueueBatchRequestSchema, EnqueueRequestSchema, ErrorDetailSchema } fr
 import { beforeAll, describe, expect, it } from "vitest";
 import { envelope } from "../../packages/transport/test/frames.js";
 import { RawHttp1 } from "../../packages/transport/test/http1.js";
+import { scaled, seedOr } from "../../tools/scale.js";
 import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
@@ -19,21 +20,6 @@ beforeAll(async () => {
 async function stateNow(): Promise<{ index: string; hash: string }> {
   const { json } = await server.rest.get("cluster/status");
   return { index: json.applied_index, hash: json.state_hash };
-}
-
-/**
- * Every response should arrive within 50 ms; the slowest is printed. The limit only distinguishes a response from none,
- * because no timeout ends a call this early.
- */
-const boundMs = 20_000;
-let slowest = { ms: 0, what: "" };
-async function timed<T>(what: string, run: () => Promise<T>): Promise<T> {
-  const from = performance.now();
-  const result = await run();
-  const ms = performance.now() - from;
-  if (ms > slowest.ms) slowest = { ms, what };
-  expect(ms, `${what} took ${ms.toFixed(0)} ms`).toBeLessThan(boundMs);
-  return result;
 }
 
 /** One hand-written request on its own connection. Returns status and body, or `closed`. */
@@ -61,7 +47,7 @@ const proto = "application/proto";
 const good = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q" }));
 const nested = (depth: number): string => "[".repeat(depth) + "]".repeat(depth);
 
-describe("malformed input changes nothing and is answered at once", () => {
+describe("malformed input changes nothing and is answered", () => {
   it.each<[string, [string, (Uint8Array | string)?], number | "closed", (string | RegExp)?]>([
     // REST
     ["JSON cut off", posted(rest, json, '{"queue":"q","payload":{'), 400, "PARSE_ERROR"],
@@ -184,9 +170,9 @@ describe("malformed input changes nothing and is answered at once", () => {
       200,
       "resource_exhausted",
     ],
-  ])("%s", async (name, [head, body], status, word) => {
+  ])("%s", async (_name, [head, body], status, word) => {
     const before = await stateNow();
-    const answer = await timed(name, () => http1(head, body));
+    const answer = await http1(head, body);
     expect(answer.status, answer.body).toBe(status);
     if (word !== undefined) expect(answer.body).toMatch(word);
     expect(await stateNow()).toEqual(before);
@@ -203,7 +189,7 @@ describe("malformed input changes nothing and is answered at once", () => {
       stream.on("trailers", (headers) => (grpc ??= headers["grpc-status"]));
       stream.on("data", (part: Buffer) => parts.push(part));
       stream.end(body);
-      await timed(`${type} ${body.length}`, () => once(stream, "close"));
+      await once(stream, "close");
       return grpc === undefined ? Buffer.concat(parts).subarray(5).toString() : String(grpc);
     };
     const life = "/corvo.v1.WorkerService/StreamLifecycle";
@@ -222,7 +208,7 @@ describe("malformed input changes nothing and is answered at once", () => {
 
   it("random bytes at every method in every form", async () => {
     let before = await stateNow();
-    const seed = Number(process.env.CORVO_SEED ?? Date.now() % 1_000_000);
+    const seed = seedOr(1);
     let state = seed;
     const next = (below: number): number => {
       state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0;
@@ -231,7 +217,7 @@ describe("malformed input changes nothing and is answered at once", () => {
     const methods = ["Enqueue", "EnqueueBatch", "Fetch", "FetchBatch", "Ack", "AckBatch", "Fail", "Heartbeat"].map(
       (name) => `/corvo.v1.WorkerService/${name}`,
     );
-    for (let i = 0; i < 200; i++) {
+    for (let i = 0; i < scaled(100, 5000); i++) {
       const bytes = Buffer.from(Array.from({ length: 1 + next(60) }, () => next(256)));
       const path = [
         ...methods,
@@ -257,10 +243,6 @@ describe("malformed input changes nothing and is answered at once", () => {
     expect(queues.filter((q: { enqueued: number }) => q.enqueued > 0).map((q: { name: string }) => q.name)).toEqual([
       "before",
     ]);
-  });
-
-  it("the slowest of all answers", () => {
-    console.log(`  ${slowest.ms.toFixed(0)} ms: ${slowest.what}`);
   });
 });
 
@@ -320,8 +302,8 @@ describe("payloads at their limit, 262,144 bytes", () => {
       [rest, json, 413, "PAYLOAD_TOO_LARGE"],
       [rpc, proto, 429, "resource_exhausted"],
     ] as const) {
-      const answer = await timed(`${length} bytes to ${path}`, () =>
-        http1(`POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n\r\n`),
+      const answer = await http1(
+        `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: ${type}\r\nContent-Length: ${length}\r\n\r\n`,
       );
       expect([answer.status, answer.body]).toEqual([status, expect.stringContaining(word)]);
     }

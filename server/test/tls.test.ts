@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { copyFileSync, readFileSync } from "node:fs";
 import { connect as connectTcp, type Socket } from "node:net";
@@ -7,7 +8,7 @@ import { connect as connectTls } from "node:tls";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { systemClock } from "@corvo/protocol";
+import { ManualClock } from "@corvo/protocol";
 import { Port } from "@corvo/transport";
 import { beforeAll, describe, expect, test } from "vitest";
 import { OptionError, resolveServerOptions } from "../src/index.js";
@@ -22,7 +23,7 @@ const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
 /** Status and HTTP version of a request by curl, or its exit code. */
 function curl(port: number, ...args: string[]): Promise<string> {
-  const format = ["-s", "-o", "/dev/null", "-w", "%{http_code} %{http_version}", "-m", "10"];
+  const format = ["-s", "-o", "/dev/null", "-w", "%{http_code} %{http_version}"];
   return new Promise((resolve) =>
     execFile("curl", [...format, ...args, `https://127.0.0.1:${port}/api/v1/queues`], (error, said) =>
       resolve(error === null ? said : `exit ${error.code}`),
@@ -106,9 +107,17 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     expect(await curl(strict.port, "--cacert", authority.ca)).toMatch(/^exit/);
   });
 
-  test("connections that begin no handshake keep nobody out, and end", async () => {
+  test("connections that begin no handshake end in their time", async () => {
     const tls = { cert: readFileSync(ours.cert), key: readFileSync(ours.key) };
-    const port = await Port.open({ port: 0, host: "127.0.0.1", connectionsMax: 20, tls, handshakeTimeoutMs: 500 });
+    const port = await Port.open({ port: 0, host: "127.0.0.1", connectionsMax: 20, tls, handshakeTimeoutMs: 50 });
+    const idle = connectTcp(port.address.port, "127.0.0.1").on("error", () => {});
+    await new Promise((resolve) => idle.once("close", resolve).resume());
+    await port.close();
+  });
+
+  test("connections that begin no handshake keep nobody out", async () => {
+    const tls = { cert: readFileSync(ours.cert), key: readFileSync(ours.key) };
+    const port = await Port.open({ port: 0, host: "127.0.0.1", connectionsMax: 20, tls, handshakeTimeoutMs: 600_000 });
     const served = new Promise<void>((resolve) => {
       const connected = (socket: Socket) => resolve(void socket.destroy());
       port.attach({ connected, dropped: () => {}, failed: (cause) => expect.unreachable(String(cause)) });
@@ -119,8 +128,8 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     const client = connectTls({ port: port.address.port, host: "127.0.0.1", ca: authority.pem });
     client.on("error", () => {});
     await served;
-    await Promise.all(ends);
     await port.close();
+    await Promise.all(ends);
   });
 
   test("connections that begin no handshake keep nobody out of a port that is nearly full", async () => {
@@ -164,33 +173,29 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
   });
 
   test("a stop does not wait for a handshake that does not come", async () => {
-    const stopped = await serve({ "tls-cert": ours.cert, "tls-key": ours.key });
-    const silent = connectTcp(stopped.port, "127.0.0.1");
-    await new Promise((resolve) => silent.once("connect", resolve));
-    const startMs = performance.now();
-    await stopped.stop();
-    expect(performance.now() - startMs).toBeLessThan(8000);
+    const tls = { cert: readFileSync(ours.cert), key: readFileSync(ours.key) };
+    const port = await Port.open({ port: 0, host: "127.0.0.1", connectionsMax: 20, tls, handshakeTimeoutMs: 2 ** 30 });
+    const accepted = new Promise((resolve) => {
+      const onSocket = (): void => resolve(unsubscribe("net.server.socket", onSocket));
+      subscribe("net.server.socket", onSocket);
+    });
+    const silent = connectTcp(port.address.port, "127.0.0.1").on("error", () => {});
+    await accepted;
+    await port.close();
+    silent.destroy();
   });
 
   test("changed files are used when they are valid", async () => {
     const [first, second] = [authority.sign("first"), authority.sign("second")];
     const renewed: string[] = [];
     const files = { ...first, clientCa: undefined };
-    await new Promise<void>((resolve) => {
-      const stop = watchCertificates(
-        systemClock,
-        files,
-        openLog("error", "text"),
-        ({ cert }) => {
-          renewed.push(cert.toString());
-          stop();
-          resolve();
-        },
-        5,
-      );
-      copyFileSync(second.cert, first.cert); // does not match the key yet
-      setTimeout(() => copyFileSync(second.key, first.key), 50);
-    });
+    const clock = new ManualClock();
+    watchCertificates(clock, files, openLog("error", "text"), ({ cert }) => renewed.push(cert.toString()), 5);
+    copyFileSync(second.cert, first.cert); // It does not match the key yet.
+    clock.advance(5);
+    expect(renewed).toEqual([]);
+    copyFileSync(second.key, first.key);
+    clock.advance(10);
     expect(renewed).toEqual([readFileSync(second.cert, "latin1")]);
   });
 });

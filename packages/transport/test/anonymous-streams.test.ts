@@ -2,7 +2,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { afterEach, describe, expect, it } from "vitest";
 import { Budget, createHealth, OpenLimit, RpcError, reflectionRoutes } from "../src/index.js";
 import { END_HEADERS, END_STREAM, envelope, frame, HEADERS, headerBlock, RawHttp2, RST_STREAM } from "./frames.js";
-import { routes, type Served, serve } from "./harness.js";
+import { noTimeouts, routes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 
 const watch = "/grpc.health.v1.Health/Watch";
@@ -13,13 +13,11 @@ const anybody = { anonymous: true };
 let served: Served;
 const sessions: ClientHttp2Session[] = [];
 afterEach(async () => {
-  await leave();
+  leave();
   await served.listener.close({ graceMs: 0 });
 });
 
-/** Not from within an event of a stream: Node 20 hangs when a client ends its session there. */
-async function leave(): Promise<void> {
-  await new Promise(setImmediate);
+function leave(): void {
   for (const session of sessions.splice(0)) session.destroy();
 }
 
@@ -60,7 +58,7 @@ async function open(path: string, count: number, session = client(), headers = {
 function isOpen(request: ClientHttp2Stream): Promise<boolean> {
   return new Promise((resolve) => {
     request.on("data", () => resolve(true));
-    request.on("error", () => resolve(false)).on("close", () => resolve(false));
+    for (const event of ["error", "end", "close"]) request.on(event, () => resolve(false));
   });
 }
 
@@ -91,7 +89,7 @@ describe("streams that need no credential", () => {
       expect(await open(watch, 30)).toBe(20); // of 40, the half that one address may have
       await until(() => served.listener.calls === 20); // they have ended those of the connection before
     }
-    await leave();
+    leave();
     await until(() => served.listener.calls === 0);
     expect(await open(watch, 20)).toBe(20);
   });
@@ -115,11 +113,8 @@ describe("streams that need no credential", () => {
 });
 
 it.each([
-  ["after a while", { readerTimeoutMs: 200 }],
-  [
-    "when all of them take too much memory",
-    { messageBytesMax: 1000, bufferedBytesMax: 1000, readerTimeoutMs: 3_600_000 },
-  ],
+  ["after a while", {}],
+  ["when all of them take too much memory", { messageBytesMax: 1000, bufferedBytesMax: 1000, ...noTimeouts }],
 ])("an answer that nobody reads is ended %s, whatever made it", async (_when, limits) => {
   served = await serve({ limits, http: (_request, response) => void response.end(Buffer.alloc(2000)) });
   const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0])); // a window of 0 bytes
@@ -137,6 +132,6 @@ it.each([
     ),
   );
   await raw.find((one) => one.stream === 1 && one.type === HEADERS);
-  await raw.find((one) => one.stream === 1 && one.type === RST_STREAM);
+  await served.passUntil(() => raw.frames.some((one) => one.stream === 1 && one.type === RST_STREAM));
   raw.destroy();
 });

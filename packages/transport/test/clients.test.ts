@@ -10,7 +10,7 @@ describe.each([{ hot: true }, { hot: false }])("clients, hot=$hot", ({ hot }) =>
   beforeAll(async () => {
     served = await serve({ hot });
   });
-  afterAll(() => served.listener.close({ graceMs: 1000 }));
+  afterAll(() => served.listener.close({ graceMs: 0 }));
 
   const transports = {
     "connect proto 1.1": () => createConnectTransport({ baseUrl: served.url, httpVersion: "1.1" }),

@@ -135,7 +135,8 @@ describe("an exception in the handling of a connection closes this connection on
     await serveAndWatch(handler);
     const raw = await RawHttp2.open(served.port);
     raw.write(frame(HEADERS, END_HEADERS, 1, request("POST", "/x")), frame(DATA, 0, 1, Buffer.from("{}")));
-    await raw.untilClosed();
+    // A response closes when the server has given up waiting for the rest of its request.
+    await served.passUntil(raw.untilClosed());
     expect(failed.map((one) => one.where)).toEqual([where]);
     await servesOthers();
   });

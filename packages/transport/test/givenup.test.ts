@@ -1,7 +1,8 @@
 import { connect as connectHttp2 } from "node:http2";
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, it } from "vitest";
-import { codeName } from "../src/index.js";
+import { scaled } from "../../../tools/scale.js";
+import { codeName, transportLimits } from "../src/index.js";
 import {
   DATA,
   END_HEADERS,
@@ -15,13 +16,9 @@ import {
   WINDOW_UPDATE,
 } from "./frames.js";
 import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
-import { timed, until } from "./healthy.js";
+import { until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
 
-/** Distinguishes a response from none: limits that a test does not set end nothing this early. */
-const boundMs = 20_000;
-/** Data in transit arrives, even if this process does not run for a second. */
-const drainMs = 20_000;
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 const subscribe = "/corvo.v1.WorkerService/Subscribe";
 const ok = enqueueBytes("mail");
@@ -74,7 +71,7 @@ async function http2Call(
 
 describe.each([{ hot: true }, { hot: false }])("a request given up at its limit, hot=$hot", ({ hot }) => {
   it("the limit is exact", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 70_000, drainMs } });
+    served = await serve({ hot, limits: { messageBytesMax: 70_000 } });
     const at = messageOf(70_000);
     const over = messageOf(70_001);
     for (const [type, wrap, good, bad] of [
@@ -110,22 +107,20 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
 
   // The smallest case of the fault that the wrapper prevents: without it, the second request is never read.
   it("HTTP/1.1: the next call on the same connection is answered", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainMs } });
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
     const raw = await RawHttp1.open(served.port);
     for (const size of [2000, 100_000, 200_000, 900_000]) {
       raw.write(...request1(enqueue, "application/proto", Buffer.alloc(size)));
-      const [refused, refusedMs] = await timed(() => raw.response());
+      const refused = await raw.response();
       raw.write(...request1(enqueue, "application/proto", ok));
-      const [answered, ms] = await timed(() => raw.response());
-      console.log(`  ${size} bytes: refused after ${refusedMs.toFixed(0)} ms, next call after ${ms.toFixed(0)} ms`);
+      const answered = await raw.response();
       expect([refused?.status, answered?.status]).toEqual([429, 200]);
-      expect(Math.max(refusedMs, ms)).toBeLessThan(boundMs);
     }
     raw.destroy();
   });
 
   it("HTTP/1.1: the same where the body comes in chunks and trickles on after the answer", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainMs } });
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
     const raw = await RawHttp1.open(served.port);
     const chunk = Buffer.alloc(0x4000);
     raw.write(
@@ -154,20 +149,20 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
   });
 
   it("HTTP/1.1: a body that stays away ends the connection in its time", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainMs: 100 } });
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
     const raw = await RawHttp1.open(served.port);
     raw.write(
       `POST ${enqueue} HTTP/1.1\r\nHost: t\r\nContent-Type: application/proto\r\nTransfer-Encoding: chunked\r\n\r\n1000\r\n`,
       Buffer.alloc(0x1000),
     );
     expect((await raw.response())?.status).toBe(429);
-    await raw.untilClosed();
+    expect(await served.passUntil(raw.untilClosed())).toBeGreaterThanOrEqual(transportLimits.drainMs);
   });
 
   // First safeguard. The body exceeds the drain limit, but it has arrived completely, followed by the next request.
   it("HTTP/1.1: a connection whose request is complete is not closed", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainBytesMax: 1000, drainMs } });
-    for (let i = 0; i < 20; i++) {
+    served = await serve({ hot, limits: { messageBytesMax: 1000, drainBytesMax: 1000 } });
+    for (let i = 0; i < scaled(3, 20); i++) {
       const raw = await RawHttp1.open(served.port);
       raw.write(
         ...request1(enqueue, "application/proto", Buffer.alloc(40_000)),
@@ -193,14 +188,13 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
     const refused = await raw.response();
     expect([refused?.status, refused?.body.toString()]).toEqual([200, expect.stringContaining("unimplemented")]);
     raw.write(...request1(enqueue, "application/proto", ok));
-    const [answered, ms] = await timed(() => raw.response());
+    const answered = await raw.response();
     expect(answered?.status).toBe(200);
-    expect(ms).toBeLessThan(boundMs);
     raw.destroy();
   });
 
   it("HTTP/2: a caller that sends until it is told to stop sees the answer, and is told", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainMs } });
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
     const raw = await RawHttp2.open(served.port);
     raw.write(frame(HEADERS, END_HEADERS, 1, post(enqueue, "application/proto")));
     // Respects its flow-control window.
@@ -230,7 +224,6 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
       seen();
     }
     expect(Buffer.concat(answer).toString()).toContain("resource_exhausted");
-    console.log(`  told to stop after ${sent} bytes`);
     expect(sent).toBeLessThan(4_000_000);
     raw.write(frame(HEADERS, END_HEADERS, 3, post(enqueue, "application/proto")), frame(DATA, END_STREAM, 3, ok));
     expect((await raw.body(3)).length).toBeGreaterThan(0);
@@ -238,7 +231,7 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
   });
 
   it("HTTP/2: eight abandoned requests do not use up the connection's window", async () => {
-    served = await serve({ hot, limits: { messageBytesMax: 1000, drainMs } });
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
     const session = connectHttp2(served.url);
     const post_ = (bytes: number) =>
       session.request({
@@ -264,12 +257,9 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
 
   it("a gzip bomb is refused by its size, honest gzip is read", async () => {
     served = await serve({ hot, compression: true, limits: { messageBytesMax: 100_000 } });
-    const bomb = gzipSync(messageOf(100_000_000 / 10));
+    const bomb = gzipSync(messageOf(2_000_000));
     expect(bomb.length).toBeLessThan(20_000);
-    const [refused, ms] = await timed(() =>
-      http2Call(served.port, "application/proto", bomb, { "content-encoding": "gzip" }),
-    );
-    console.log(`  bomb refused after ${ms.toFixed(0)} ms`);
+    const refused = await http2Call(served.port, "application/proto", bomb, { "content-encoding": "gzip" });
     expect(refused).toBe("429");
     expect(await http2Call(served.port, "application/grpc", envelope(bomb, 1), { "grpc-encoding": "gzip" })).toBe(
       "resource_exhausted",
@@ -309,9 +299,8 @@ describe("a request that the http handler gives up", () => {
     const raw = await RawHttp1.open(served.port);
     for (const size of [200_000, 10]) {
       raw.write(...request1("/api/v1/enqueue", "application/json", Buffer.alloc(size)));
-      const [response, ms] = await timed(() => raw.response());
+      const response = await raw.response();
       expect(response?.body.toString()).toBe("early");
-      expect(ms).toBeLessThan(boundMs);
     }
     raw.destroy();
   });

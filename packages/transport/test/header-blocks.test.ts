@@ -19,7 +19,6 @@ import {
   uint32,
 } from "./frames.js";
 import { type Served, serve } from "./harness.js";
-import { useRunningClock } from "./running-clock.js";
 
 let served: Served;
 beforeEach(async () => {
@@ -105,13 +104,10 @@ describe.each([
   });
 
   it("when their time is over", async () => {
-    await served.listener.close({ graceMs: 0 });
-    useRunningClock();
-    served = await serve({ limits: { headersTimeoutMs: 400 } });
     const raw = await used();
     // The frame is incomplete, so the answer to a PING becomes a part of it and is no protocol error.
     raw.write(...before, frame(HEADERS, END_STREAM, 3, added("a", "a".repeat(1000))).subarray(0, 20));
-    await raw.untilClosed();
+    await served.passUntil(raw.untilClosed());
     expect(served.abuse).toEqual(["header blocks"]);
   });
 });

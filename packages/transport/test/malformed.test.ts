@@ -3,12 +3,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { codeName } from "../src/index.js";
 import { envelope } from "./frames.js";
 import { frameBytes, type Served, serve } from "./harness.js";
-import { timed, until } from "./healthy.js";
+import { until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
 import { type Case, cases, enqueue, info, lifecycle, ok } from "./malformed-cases.js";
-
-/** Distinguishes a response from none: limits that a test does not set end nothing this early. */
-const boundMs = 20_000;
 
 /** The error over HTTP/2. */
 async function call(
@@ -74,14 +71,9 @@ describe.each([{ hot: true }, { hot: false }])("what is malformed gets a typed a
     await until(() => served.listener.calls === 0 && served.listener.bufferedBytes === 0);
   });
 
-  let slowestMs = 0;
-  afterAll(() => console.log(`  slowest answer ${slowestMs.toFixed(1)} ms, hot=${hot}`));
-
   it.each(cases)("$name", async (one) => {
-    const [got, ms] = await timed(() => call(session, one));
-    slowestMs = Math.max(slowestMs, ms);
+    const got = await call(session, one);
     expect(got).toBe(hot ? one.code : (one.slow ?? one.code));
-    expect(ms).toBeLessThan(boundMs);
     await expect(
       call(session, { name: "", path: enqueue, type: "application/proto", body: ok, code: "" }),
     ).resolves.toBe("ok");
@@ -92,21 +84,18 @@ describe.each([{ hot: true }, { hot: false }])("what is malformed gets a typed a
     let raw = await RawHttp1.open(served.port);
     for (const { name, path, type, headers, body, verb = "POST", code, slow } of cases) {
       if (type?.startsWith("application/grpc") || path === lifecycle) continue;
-      const [response, ms] = await timed(async () => {
-        const lines = Object.entries({ ...(type && { "Content-Type": type }), ...headers }).map(
-          ([n, v]) => `${n}: ${v}\r\n`,
-        );
-        raw.write(
-          `${verb} ${path} HTTP/1.1\r\nHost: test\r\n${lines.join("")}Content-Length: ${body?.length ?? 0}\r\n\r\n`,
-          body ?? Buffer.alloc(0),
-        );
-        return raw.response();
-      });
+      const lines = Object.entries({ ...(type && { "Content-Type": type }), ...headers }).map(
+        ([n, v]) => `${n}: ${v}\r\n`,
+      );
+      raw.write(
+        `${verb} ${path} HTTP/1.1\r\nHost: test\r\n${lines.join("")}Content-Length: ${body?.length ?? 0}\r\n\r\n`,
+        body ?? Buffer.alloc(0),
+      );
+      const response = await raw.response();
       expect(response, name).toBeDefined();
       expect(said(response!.status, response!.headers["content-type"] ?? "", response!.body), name).toBe(
         hot ? code : (slow ?? code),
       );
-      expect(ms, name).toBeLessThan(boundMs);
       if (response!.headers.connection === "close") raw = await RawHttp1.open(served.port);
     }
     raw.destroy();

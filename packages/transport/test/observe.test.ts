@@ -16,8 +16,7 @@ it.each([{ hot: true }, { hot: false }])(
       hot,
       observe: {
         connection: (change, http) => seen.push(`connection ${change} ${http}`),
-        call: (route, protocol, code, _status, ms) =>
-          seen.push(`${route.method.name} ${protocol} ${code} ${ms >= 0 && ms < 5000}`),
+        call: (route, protocol, code, _status, ms) => seen.push(`${route.method.name} ${protocol} ${code} ${ms}`),
         stream: (route, change) => seen.push(`${route.method.name} ${change}`),
         frames: (_route, direction, count) => (frames[direction] += count),
       },
@@ -33,11 +32,11 @@ it.each([{ hot: true }, { hot: false }])(
     await served.listener.close({ graceMs: 200 });
     await until(() => seen.filter((line) => line.startsWith("connection -1")).length === 2);
     expect(seen.filter((line) => !line.startsWith("connection"))).toEqual([
-      "Enqueue connect ok true",
-      "Enqueue connect failed_precondition true",
+      "Enqueue connect ok 0",
+      "Enqueue connect failed_precondition 0",
       "StreamLifecycle 1",
       "StreamLifecycle -1",
-      "StreamLifecycle connect ok true",
+      "StreamLifecycle connect ok 0",
     ]);
     expect(seen.filter((line) => line.startsWith("connection")).sort()).toEqual([
       "connection -1 1.1",

@@ -24,7 +24,7 @@ import {
   RST_STREAM,
   uint32,
 } from "./frames.js";
-import { type Served, serve } from "./harness.js";
+import { noTimeouts, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1 } from "./http1.js";
 
@@ -39,7 +39,7 @@ afterEach(async () => {
 async function start(limits: ListenerOptions["limits"]): Promise<Served> {
   requests = [];
   return (served = await serve({
-    limits: { readerTimeoutMs: 3_600_000, ...limits },
+    limits: { ...noTimeouts, ...limits },
     budget: new Budget(2 ** 28, (principal) => [String(principal)]),
     http: (request, response) => {
       const [, caller, what] = request.url!.split("/");
@@ -122,7 +122,8 @@ it("a reset without an error frees a response that waits, and counts", async () 
   raw.write(...ids.map((id) => head(id, "/acme/long")));
   await until(() => requests.length === ids.length);
   const closed = once(streamOf(requests[0]), "close");
-  raw.write(frame(RST_STREAM, 0, 1, uint32(0)));
+  // Node frees such a stream by itself only when all of its input has been read.
+  raw.write(frame(DATA, 0, 1, Buffer.alloc(100)), frame(RST_STREAM, 0, 1, uint32(0)));
   await closed;
   raw.write(...ids.slice(1).map((id) => frame(RST_STREAM, 0, id, uint32(0))));
   await raw.untilClosed();
@@ -130,10 +131,10 @@ it("a reset without an error frees a response that waits, and counts", async () 
 });
 
 it("input that no handler reads counts", async () => {
-  const { port, abuse } = await start({ messageBytesMax: 100_000, bufferedBytesMax: 100_000 });
+  const { port, abuse, passUntil } = await start({ messageBytesMax: 100_000, bufferedBytesMax: 100_000 });
   const raw = await RawHttp2.open(port);
   for (let id = 1; id < 20; id += 2) raw.write(head(id, "/acme"), frame(DATA, 0, id, Buffer.alloc(16_000)));
-  await raw.find(({ type }) => type === RST_STREAM);
+  await passUntil(raw.find(({ type }) => type === RST_STREAM));
   expect(abuse[0]).toBe("unread responses");
 });
 

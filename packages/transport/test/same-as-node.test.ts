@@ -1,6 +1,10 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { type AddressInfo, connect } from "node:net";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { type AddressInfo, connect, type Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ManualClock, systemClock } from "@corvo/protocol";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { Listener, type NodeRequest, type NodeResponse } from "../src/index.js";
 
 /**
@@ -8,14 +12,13 @@ import { Listener, type NodeRequest, type NodeResponse } from "../src/index.js";
  * own server and to ours, for each of its parsers. Both must recognize the same requests and end the connection in the
  * same way.
  */
-/** A missing request body is given up before an idle connection, so that both servers report their error. */
-const limits = {
-  headersTimeoutMs: 6000,
-  requestTimeoutMs: 2000,
-  idleTimeoutMs: 12_000,
-  pipelinedRequestsMax: 2000,
-  headersMax: 1500,
-};
+const limits = { pipelinedRequestsMax: 2000, headersMax: 1500 };
+/** The sockets of both servers, by the ports of both ends. */
+const accepted = new Map<string, Socket>();
+function onAccepted(message: unknown): void {
+  const { socket } = message as { socket: Socket };
+  accepted.set(`${socket.remotePort} ${socket.localPort}`, socket);
+}
 let listener: Listener;
 let ours = 0;
 let node: Server;
@@ -39,7 +42,11 @@ async function nodeEcho(request: IncomingMessage, response: ServerResponse): Pro
 }
 
 beforeAll(async () => {
+  subscribe("net.server.socket", onAccepted);
+  // Otherwise our server would put off some work on a slow machine, and respond in a different order to a broken request.
+  vi.spyOn(systemClock, "monotonicMs").mockReturnValue(systemClock.monotonicMs());
   listener = new Listener({
+    clock: new ManualClock(),
     routes: [],
     http: (request: NodeRequest, response: NodeResponse) =>
       void nodeEcho(request as IncomingMessage, response as ServerResponse),
@@ -55,18 +62,14 @@ beforeAll(async () => {
     limits,
   });
   ours = (await listener.listen(0)).port;
-  node = createServer({
-    maxHeaderSize: 16 * 1024,
-    headersTimeout: limits.headersTimeoutMs,
-    requestTimeout: limits.requestTimeoutMs + limits.headersTimeoutMs,
-    keepAliveTimeout: limits.idleTimeoutMs,
-    connectionsCheckingInterval: 500,
-  });
+  node = createServer({ maxHeaderSize: 16 * 1024, keepAliveTimeout: 0 });
   node.maxHeadersCount = limits.headersMax + 1;
   node.on("request", nodeEcho).listen(0, "127.0.0.1");
   await new Promise((resolve) => node.once("listening", resolve));
 });
 afterAll(async () => {
+  unsubscribe("net.server.socket", onAccepted);
+  vi.restoreAllMocks();
   node.closeAllConnections();
   node.close();
   await listener.close({ graceMs: 0 });
@@ -95,35 +98,36 @@ function read(bytes: string): Said {
 
 type Mode = "alone" | "behind another" | "in pieces" | "half closed";
 
+/** This request ends every connection that is still open. Its response shows where the server believed the input to be. */
+const last = "GET /last HTTP/1.1\r\nHost: t\r\nConnection: close\r\n\r\n";
+
 /** Sends bytes and reads until the server ends the connection. */
-function ask(port: number, bytes: Buffer, mode: Mode): Promise<Said> {
-  return new Promise((resolve) => {
-    let said = "";
-    let sent = mode !== "behind another";
-    const socket = connect({ port, host: "127.0.0.1", noDelay: true, allowHalfOpen: mode === "half closed" });
-    socket.setEncoding("latin1");
-    socket.on("error", () => {
-      // A reset also ends it.
-    });
-    socket.on("data", (part: Buffer | string) => {
-      said += String(part);
-      if (sent || !said.includes("/before")) return;
-      sent = true;
-      socket.write(bytes);
-    });
-    socket.on("end", () => socket.end());
-    socket.on("close", () => resolve(read(said)));
-    socket.once("connect", async () => {
-      if (mode === "behind another") socket.write("GET /before HTTP/1.1\r\nHost: t\r\n\r\n");
-      else if (mode === "in pieces") {
-        for (let at = 0; at < bytes.length && !socket.destroyed; at += 7) {
-          socket.write(bytes.subarray(at, at + 7));
-          await new Promise((next) => setImmediate(next));
-        }
-      } else socket.write(bytes);
-      if (mode === "half closed") socket.end();
-    });
-  });
+async function ask(port: number, bytes: Buffer, mode: Mode): Promise<Said> {
+  let said = "";
+  const socket = connect({ port, host: "127.0.0.1", noDelay: true }).setEncoding("latin1");
+  socket.on("data", (part) => (said += part)).on("error", () => {}); // A reset also ends the connection.
+  const closed = new Promise((resolve) => socket.once("close", resolve));
+  await once(socket, "connect");
+  const key = `${socket.localPort} ${port}`;
+  while (!accepted.has(key)) await nextTurn();
+  const served = accepted.get(key)!;
+  accepted.delete(key);
+  /** Resolves when the server has read the input and has had time to respond, so that both servers get the same pieces. */
+  const send = async (input: Buffer | string, turns: number): Promise<void> => {
+    if (!served.writable) return;
+    socket.write(input);
+    while (served.writable && served.bytesRead < socket.bytesWritten) await nextTurn();
+    for (let turn = 0; turn < turns; turn++) await nextTurn();
+  };
+  if (mode === "behind another") await send("GET /before HTTP/1.1\r\nHost: t\r\n\r\n", 3);
+  if (mode === "half closed") socket.end(bytes);
+  else {
+    const size = mode === "in pieces" ? Math.max(7, Math.ceil(bytes.length / 500)) : bytes.length;
+    for (let at = 0; at < bytes.length; at += size) await send(bytes.subarray(at, at + size), 3);
+    await send(last, 0);
+  }
+  await closed;
+  return read(said);
 }
 
 const get = (target = "/a", more = "", start = "GET"): string =>
@@ -281,11 +285,6 @@ const starts: [string, string][] = [
   ["an end without a head", "\r\n\r\n\r\n\r\n"],
   ["an empty line and no more", "\r\n"],
 ];
-/**
- * For Node, which receives the connection from the listener, it is new: it waits as long as for a first request, then
- * responds.
- */
-const newToNode = new Set(["an end without a head", "an empty line and no more"]);
 
 const connections: [string, string][] = [
   ["three at once", get("/1") + sent("abc", length(3)) + get("/3")],
@@ -313,23 +312,11 @@ const connections: [string, string][] = [
 const all = [...framing, ...heads, ...starts, ...connections];
 const modes = ["alone", "behind another", "in pieces", "half closed"] as const;
 
-describe("the same bytes are the same requests to us as to Node", () => {
-  const answers = new Map<string, [mine: Said, nodes: Said]>();
-  // Many cases wait for a timeout, so all run at once.
-  beforeAll(async () => {
+describe.each(modes)("the same bytes are the same requests to us as to Node, %s", (mode) => {
+  it.each(all)("%s", async (_name, text) => {
     const ports = [ours, (node.address() as AddressInfo).port];
-    const askBoth = async (mode: Mode, name: string, text: string): Promise<void> => {
-      const [mine, nodes] = await Promise.all(ports.map((port) => ask(port, Buffer.from(text, "latin1"), mode)));
-      answers.set(`${mode}/${name}`, [mine!, nodes!]);
-    };
-    await Promise.all(modes.flatMap((mode) => all.map(([name, text]) => askBoth(mode, name, text))));
-  });
-  describe.each(modes)("%s", (mode) => {
-    it.each(all.map(([name]) => name))("%s", (name) => {
-      const [mine, nodes] = answers.get(`${mode}/${name}`)!;
-      if (mode === "behind another" && newToNode.has(name)) nodes.responses.push([408, ""]);
-      expect(mine).toEqual(nodes);
-    });
+    const [mine, nodes] = await Promise.all(ports.map((port) => ask(port, Buffer.from(text, "latin1"), mode)));
+    expect(mine).toEqual(nodes);
   });
 });
 
@@ -337,8 +324,7 @@ it("a thousand requests at once are answered in order", async () => {
   const first = Array.from({ length: 999 }, (_, i) =>
     i % 3 === 0 ? sent(`n${i}`, length(`n${i}`.length)) : get(`/${i}`),
   );
-  // Otherwise the connection would end only when it has been idle for long.
-  const bytes = Buffer.from(first.join("") + get("/last", "Connection: close\r\n"));
+  const bytes = Buffer.from(first.join("") + last);
   const nodes = await ask((node.address() as AddressInfo).port, bytes, "alone");
   expect(nodes.responses).toHaveLength(1000);
   for (const mode of ["alone", "in pieces"] as const) expect(await ask(ours, bytes, mode)).toEqual(nodes);

@@ -3,8 +3,8 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { RpcError } from "../src/index.js";
+import { afterEach, describe, expect, it } from "vitest";
+import { RpcError, transportLimits } from "../src/index.js";
 import {
   DATA,
   END_HEADERS,
@@ -20,12 +20,9 @@ import {
   uint32,
 } from "./frames.js";
 import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
-import { timed, until } from "./healthy.js";
+import { until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
-import { useRunningClock } from "./running-clock.js";
 
-/** Distinguishes a response from none: limits that a test does not set end nothing this early. */
-const boundMs = 20_000;
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 const lifecycle = "/corvo.v1.WorkerService/StreamLifecycle";
 let served: Served;
@@ -40,13 +37,19 @@ const tcp = async (port: number): Promise<Socket> => {
 const closed = (socket: Socket): Promise<unknown> => new Promise((resolve) => socket.once("close", resolve).resume());
 
 describe("what is slow is ended by our limits", () => {
-  beforeEach(useRunningClock);
+  const { headersTimeoutMs, idleTimeoutMs, keepaliveMs, keepaliveTimeoutMs, readerTimeoutMs, requestTimeoutMs } =
+    transportLimits;
+
+  /** Moves the clock until the event has happened, which must be soon after the limit. */
+  async function expectAfter(limitMs: number, event: Promise<unknown>): Promise<void> {
+    const passedMs = await served.passUntil(event);
+    expect(passedMs).toBeGreaterThanOrEqual(limitMs);
+    expect(passedMs).toBeLessThan(1.25 * limitMs + 5000);
+  }
 
   it("a connection that says nothing", async () => {
-    served = await serve({ limits: { headersTimeoutMs: 100 } });
-    const [, ms] = await timed(async () => closed(await tcp(served.port)));
-    expect(ms).toBeGreaterThan(80);
-    expect(ms).toBeLessThan(boundMs);
+    served = await serve();
+    await expectAfter(headersTimeoutMs, closed(await tcp(served.port)));
   });
 
   it.each([
@@ -54,25 +57,27 @@ describe("what is slow is ended by our limits", () => {
     ["a request line", "POST / HTTP/1.1\r\n"],
     ["headers that trickle", "POST / HTTP/1.1\r\nHost: t\r\nX-A: "],
   ])("headers that do not end: %s", async (_name, start) => {
-    served = await serve({ limits: { headersTimeoutMs: 200 } });
+    // Once the protocol is known, this limit is enforced by Node's own timer, in real time.
+    served = await serve({ limits: { headersTimeoutMs: 100 } });
     const socket = await tcp(served.port);
     socket.write(start);
-    const trickle = setInterval(() => socket.write("a"), 20);
-    const [, ms] = await timed(() => closed(socket));
+    const trickle = setInterval(() => {
+      if (start.endsWith("X-A: ")) socket.write("a");
+      if (start === "P" || served.listener.wholeConnections > 0) served.clock.advance(25);
+    }, 10);
+    await closed(socket);
     clearInterval(trickle);
-    expect(ms).toBeLessThan(boundMs);
     await until(() => served.listener.connections === 0);
   });
 
   it("an HTTP/2 connection without a call", async () => {
-    served = await serve({ limits: { idleTimeoutMs: 200 } });
+    served = await serve();
     const raw = await RawHttp2.open(served.port);
-    const [, ms] = await timed(() => raw.untilClosed());
-    expect(ms).toBeLessThan(boundMs);
+    await expectAfter(idleTimeoutMs, raw.untilClosed());
   });
 
   it("an HTTP/2 peer that does not answer a PING", async () => {
-    served = await serve({ limits: { keepaliveMs: 100, keepaliveTimeoutMs: 3_000 } });
+    served = await serve();
     const session = connectHttp2(served.url);
     session.on("error", () => {});
     await new Promise((resolve) => session.once("remoteSettings", resolve));
@@ -84,7 +89,7 @@ describe("what is slow is ended by our limits", () => {
         frame(HEADERS, END_HEADERS, 1, post(lifecycle, "application/connect+proto")),
       ]),
     );
-    await closed(silent);
+    await expectAfter(keepaliveMs + keepaliveTimeoutMs, closed(silent));
     expect(served.abuse).toEqual(["keepalive"]);
     expect(session.closed).toBe(false);
     session.destroy();
@@ -92,7 +97,7 @@ describe("what is slow is ended by our limits", () => {
   });
 
   it("an HTTP/2 peer that is silent after its GOAWAY", async () => {
-    served = await serve({ limits: { keepaliveMs: 100, idleTimeoutMs: 200 } });
+    served = await serve();
     const silent = await tcp(served.port);
     silent.write(
       Buffer.concat([
@@ -102,38 +107,38 @@ describe("what is slow is ended by our limits", () => {
         frame(GOAWAY, 0, 0, Buffer.alloc(8)),
       ]),
     );
-    await closed(silent);
+    await expectAfter(keepaliveMs + idleTimeoutMs, closed(silent));
     expect(served.abuse).toEqual(["keepalive"]);
     await until(() => served.listener.calls === 0);
   });
 
   it.each(["application/proto", "application/grpc"])("a body that does not come, %s", async (type) => {
-    served = await serve({ limits: { requestTimeoutMs: 200 } });
+    served = await serve();
     const raw = await RawHttp2.open(served.port);
     raw.write(frame(HEADERS, END_HEADERS, 1, post(enqueue, type)), frame(DATA, 0, 1, Buffer.from([0])));
-    const [body, ms] = await timed(() => raw.body(1));
+    await expectAfter(requestTimeoutMs, raw.body(1));
+    const body = await raw.body(1);
     if (type === "application/proto") expect(body.toString()).toContain("deadline_exceeded");
-    expect(ms).toBeGreaterThan(150);
-    expect(ms).toBeLessThan(boundMs);
     raw.destroy();
     await until(() => served.listener.calls === 0);
   });
 
   it("a body over HTTP/1.1 that does not come", async () => {
-    served = await serve({ limits: { requestTimeoutMs: 200, headersTimeoutMs: 100 } });
+    served = await serve();
     const raw = await RawHttp1.open(served.port);
     raw.write(
       `POST ${enqueue} HTTP/1.1\r\nHost: t\r\nContent-Type: application/proto\r\nContent-Length: 1000\r\n\r\nabc`,
     );
-    const response = await raw.response();
-    expect([408, 504]).toContain(response?.status);
-    await raw.untilClosed();
+    const response = raw.response();
+    await expectAfter(requestTimeoutMs, response);
+    expect([408, 504]).toContain((await response)?.status);
+    await served.passUntil(raw.untilClosed());
   });
 
   it.each([{ hot: true }, { hot: false }])(
     "half a message of a stream, not a stream that is quiet between two, hot=$hot",
     async ({ hot }) => {
-      served = await serve({ hot, limits: { requestTimeoutMs: 200 } });
+      served = await serve({ hot });
       const raw = await RawHttp2.open(served.port);
       const headers = post(lifecycle, "application/connect+proto");
       raw.write(frame(HEADERS, END_HEADERS, 1, headers), frame(DATA, 0, 1, envelope(frameBytes(1n))));
@@ -143,8 +148,9 @@ describe("what is slow is ended by our limits", () => {
         frame(DATA, 0, 3, whole),
         frame(DATA, 0, 3, whole.subarray(0, 6)),
       );
+      await expectAfter(requestTimeoutMs, raw.body(3));
       expect((await raw.body(3)).toString()).toContain("deadline_exceeded");
-      await new Promise((resolve) => setTimeout(resolve, 300));
+      await served.pass(2 * requestTimeoutMs);
       raw.write(frame(DATA, END_STREAM, 1, envelope(frameBytes(2n))));
       expect((await raw.body(1)).subarray(-7)).toEqual(envelope(Buffer.from("{}"), 2));
       raw.destroy();
@@ -152,29 +158,63 @@ describe("what is slow is ended by our limits", () => {
   );
 
   it("a caller that does not read its stream: the handler waits, then the stream is reset", async () => {
-    served = await serve({ limits: { readerTimeoutMs: 300, sendBufferBytes: 50_000 } });
+    served = await serve({ limits: { sendBufferBytes: 50_000 } });
     // A window of zero bytes: every response waits in the server.
     const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0]));
     raw.write(frame(HEADERS, END_HEADERS, 1, post(lifecycle, "application/connect+proto")));
     for (let i = 0; i < 100; i++) raw.write(frame(DATA, 0, 1, envelope(frameBytes(BigInt(i), 30_000))));
-    const [reset, ms] = await timed(() => raw.find((f) => f.type === RST_STREAM && f.stream === 1));
-    expect(reset).toBeDefined();
-    expect(ms).toBeLessThan(boundMs);
+    const reset = raw.find((f) => f.type === RST_STREAM && f.stream === 1);
+    await expectAfter(readerTimeoutMs, reset);
+    expect(await reset).toBeDefined();
     expect(served.abuse).toEqual(["slow reader"]);
     await until(() => served.listener.calls === 0);
     raw.destroy();
   });
 
   it("a caller that does not read its one answer", async () => {
-    served = await serve({ limits: { readerTimeoutMs: 200 } });
+    served = await serve();
     const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0]));
     raw.write(
       frame(HEADERS, END_HEADERS, 1, post(enqueue, "application/proto")),
       frame(DATA, END_STREAM, 1, enqueueBytes("mail")),
     );
-    expect(await raw.find((f) => f.type === RST_STREAM && f.stream === 1)).toBeDefined();
+    const reset = raw.find((f) => f.type === RST_STREAM && f.stream === 1);
+    await expectAfter(readerTimeoutMs, reset);
+    expect(await reset).toBeDefined();
     await until(() => served.listener.calls === 0);
     raw.destroy();
+  });
+
+  it("a call whose deadline has passed", async () => {
+    served = await serve();
+    const raw = await RawHttp1.open(served.port);
+    raw.write(...request1(enqueue, "application/proto", enqueueBytes("q", "wait"), "Connect-Timeout-Ms: 30000\r\n"));
+    const response = raw.response();
+    await expectAfter(30_000, response);
+    expect((await response)?.status).toBe(504);
+  });
+
+  it("but not a client whose server was suspended", async () => {
+    served = await serve();
+    const [http1, http2] = [await RawHttp1.open(served.port), await RawHttp2.open(served.port)];
+    const call = async (id: number): Promise<void> => {
+      http1.write(...request1(enqueue, "application/proto", enqueueBytes("mail")));
+      expect((await http1.response())?.status).toBe(200);
+      http2.write(
+        frame(HEADERS, END_HEADERS, id, post(enqueue, "application/proto")),
+        frame(DATA, END_STREAM, id, enqueueBytes("mail")),
+      );
+      expect(String(await http2.body(id))).toContain("mail");
+    };
+    await call(1);
+    http2.socket.pause(); // The server's PING stays unanswered.
+    for (let i = 0; i < 5; i++) {
+      served.clock.jump(10 * idleTimeoutMs);
+      await served.pass(0);
+    }
+    http2.socket.resume();
+    await call(3);
+    expect(served.abuse).toEqual([]);
   });
 });
 
@@ -237,7 +277,7 @@ describe("what is too much is refused", () => {
   });
 
   it("an announced body is not waited for: Expect gets the refusal instead of 100", async () => {
-    served = await serve({ limits: { drainMs: 100 } });
+    served = await serve();
     const raw = await RawHttp1.open(served.port);
     raw.write(
       `POST ${enqueue} HTTP/1.1\r\nHost: t\r\nContent-Type: application/proto\r\nContent-Length: 99999999\r\nExpect: 100-continue\r\n\r\n`,
@@ -357,11 +397,11 @@ describe.each([{ hot: true }, { hot: false }])("goodbye, hot=$hot", ({ hot }) =>
     served = await serve({ hot });
     const transport = createConnectTransport({ baseUrl: served.url, httpVersion: "2" });
     const client = createClient(WorkerService, transport);
-    const running = client.enqueue({ queue: "mail", payloadJson: "sleep 150" });
+    const running = client.enqueue({ queue: "mail", payloadJson: "hold" });
     const h1 = await RawHttp1.open(served.port);
-    h1.write(...request1(enqueue, "application/proto", enqueueBytes("mail", "sleep 150")));
+    h1.write(...request1(enqueue, "application/proto", enqueueBytes("mail", "hold")));
+    const seen: bigint[] = [];
     const events = (async () => {
-      const seen: bigint[] = [];
       try {
         for await (const event of client.subscribe({ lastEventId: 3n, queues: ["stay"] })) seen.push(event.seq);
       } catch (e) {
@@ -373,15 +413,36 @@ describe.each([{ hot: true }, { hot: false }])("goodbye, hot=$hot", ({ hot }) =>
     idle.write(...request1(enqueue, "application/proto", enqueueBytes("mail")));
     await idle.response();
     await until(() => served.started.length === 4);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-    const [, ms] = await timed(() => served.listener.close({ graceMs: 60_000 }));
-    expect(ms).toBeLessThan(boundMs);
+    await until(() => seen.length === 3);
+    const closing = served.listener.close({ graceMs: 60_000 });
+    expect(await events).toEqual([3, Code.Unavailable]);
+    served.release();
+    await closing;
     await expect(running).resolves.toMatchObject({ jobId: "mail" });
     expect((await h1.response())?.status).toBe(200);
-    expect(await events).toEqual([3, Code.Unavailable]);
     await idle.untilClosed();
     await expect(RawHttp1.open(served.port)).rejects.toMatchObject({ code: "ECONNREFUSED" });
     expect(served.listener.calls).toBe(0);
+  });
+
+  it("clients that never end their side do not hold it up, although the clock stands still", async () => {
+    served = await serve({ hot, limits: { messageBytesMax: 1000 } });
+    await tcp(served.port);
+    const halfOpen = connectTcp({ port: served.port, host: "127.0.0.1", allowHalfOpen: true }).on("error", () => {});
+    for (const part of request1(enqueue, "application/proto", enqueueBytes("mail"))) halfOpen.write(part);
+    await new Promise((resolve) => halfOpen.once("data", resolve));
+    const refused = await RawHttp1.open(served.port);
+    refused.write(request1(enqueue, "application/proto", Buffer.alloc(100_000))[0]);
+    expect((await refused.response())?.status).toBe(429);
+    const streaming = await RawHttp2.open(served.port);
+    streaming.write(
+      frame(HEADERS, END_HEADERS, 1, post(lifecycle, "application/connect+proto")),
+      frame(DATA, 0, 1, envelope(frameBytes(1n))),
+    );
+    await streaming.find(({ type }) => type === DATA);
+    await served.listener.close({ graceMs: 60_000 });
+    expect(String(await streaming.body(1))).toContain("unavailable");
+    halfOpen.destroy();
   });
 
   it("what does not finish in its grace is cut", async () => {
@@ -389,9 +450,7 @@ describe.each([{ hot: true }, { hot: false }])("goodbye, hot=$hot", ({ hot }) =>
     const client = createClient(WorkerService, createConnectTransport({ baseUrl: served.url, httpVersion: "2" }));
     const stuck = client.enqueue({ queue: "mail", payloadJson: "wait" }).catch(ConnectError.from);
     await until(() => served.started.length === 1);
-    const [, ms] = await timed(() => served.listener.close({ graceMs: 200 }));
-    expect(ms).toBeGreaterThan(150);
-    expect(ms).toBeLessThan(boundMs);
+    expect(await served.passUntil(served.listener.close({ graceMs: 5000 }))).toBeGreaterThanOrEqual(5000);
     expect(await stuck).toBeInstanceOf(ConnectError);
     await until(() => served.listener.calls === 0);
   });

@@ -3,6 +3,7 @@ import { IncomingMessage } from "node:http";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { systemClock } from "@corvo/protocol";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { SharedTurns } from "../src/core/shared-turns.js";
 import { type BidiHandler, Budget, type ListenerOptions } from "../src/index.js";
@@ -14,7 +15,6 @@ let served: Served;
 const clients: (ClientHttp2Session | Socket)[] = [];
 afterEach(async () => {
   vi.restoreAllMocks();
-  await new Promise(setImmediate); // Node 20 hangs when a client ends its session within an event of a stream
   for (const client of clients.splice(0)) client.destroy();
   await served.listener.close({ graceMs: 0 });
   expect(served.errors).toEqual([]);
@@ -64,8 +64,8 @@ class Pieces {
   private inTurn = 0;
 
   constructor() {
-    const startMs = performance.now();
-    vi.spyOn(performance, "now").mockImplementation(() => startMs + this.all);
+    const startMs = systemClock.monotonicMs();
+    vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => startMs + this.all);
   }
 
   readonly run = (): void => {

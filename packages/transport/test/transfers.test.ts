@@ -1,18 +1,17 @@
 import type { ServerResponse } from "node:http";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { ManualClock } from "@corvo/protocol";
+import { afterEach, describe, expect, it } from "vitest";
 import { createRestHandler, type NodeHandler, RpcError, restError } from "../src/index.js";
 import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, uint32, WINDOW_UPDATE } from "./frames.js";
 import { enqueueBytes, routes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1 } from "./http1.js";
-import { useRunningClock } from "./running-clock.js";
 
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 /** A transfer may pause for so long. */
-const patienceMs = 600;
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const patienceMs = 6000;
 let served: Served;
-beforeEach(useRunningClock);
 afterEach(() => served.listener.close({ graceMs: 0 }));
 
 /** Reads a body to its end, as the upload of an archive does, and says how long it was. */
@@ -31,13 +30,15 @@ const upload: NodeHandler = async (req, res) => {
 };
 
 async function serveAll(hot: boolean): Promise<void> {
-  const limits = { requestTimeoutMs: patienceMs, requestProgressBytes: 1, headersTimeoutMs: patienceMs / 2 };
+  const limits = { requestTimeoutMs: patienceMs, requestProgressBytes: 1 };
+  const clock = new ManualClock();
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end,
     limits,
+    clock,
   });
-  served = await serve({ hot, limits, http: (req, res) => void (rest.handle(req, res) || upload(req, res)) });
+  served = await serve({ hot, limits, clock, http: (req, res) => void (rest.handle(req, res) || upload(req, res)) });
 }
 
 const bodies: [name: string, path: string, type: string, body: Uint8Array][] = [
@@ -67,8 +68,7 @@ describe.each([{ hot: true }, { hot: false }])("hot=$hot", ({ hot }) => {
         const next = Math.floor(((part + 1) * body.length) / parts);
         http1.write(body.subarray(at, next));
         http2.write(frame(DATA, part === parts - 1 ? END_STREAM : 0, 1, body.subarray(Math.max(1, at), next)));
-        // The clock is the subject here.
-        if (part < parts - 1) await sleep(patienceMs / 3);
+        if (part < parts - 1) await served.pass(patienceMs / 3);
       }
       const ok = path === "/api/v1/enqueue" ? 201 : 200;
       expect((await http1.response())?.status).toBe(ok);
@@ -76,7 +76,7 @@ describe.each([{ hot: true }, { hot: false }])("hot=$hot", ({ hot }) => {
       expect(http2.frames.some((one) => one.stream === 1 && one.type === HEADERS)).toBe(true);
       expect([408, 504]).toContain((await stalled1.response())?.status);
       expect((await http2.body(3)).toString()).toMatch(/deadline_exceeded|REQUEST_TIMEOUT|^1$/);
-      await stalled1.untilClosed();
+      await served.passUntil(stalled1.untilClosed());
       http1.destroy();
       http2.destroy();
       await until(() => served.listener.connections === 0);
@@ -85,19 +85,20 @@ describe.each([{ hot: true }, { hot: false }])("hot=$hot", ({ hot }) => {
 });
 
 it("an answer that is read slowly is not cut", async () => {
-  served = await serve({ limits: { readerTimeoutMs: 500 } });
+  const handler = { kind: "unary", handle: () => new Uint8Array(3_000_000) } as const;
+  served = await serve({
+    routes: [{ method: WorkerService.method.enqueue, hot: true, handler }],
+    limits: { readerTimeoutMs: patienceMs },
+  });
   // Nothing may be sent before the reader says so.
   const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0]));
-  const request = enqueueBytes("q".repeat(15_000_000));
-  raw.write(frame(HEADERS, END_HEADERS, 1, post(enqueue, "application/proto")));
-  for (let at = 0; at < request.length; at += 16_384)
-    raw.write(frame(DATA, at + 16_384 < request.length ? 0 : END_STREAM, 1, request.subarray(at, at + 16_384)));
+  raw.write(frame(HEADERS, END_HEADERS | END_STREAM, 1, post(enqueue, "application/proto")));
   await raw.find((one) => one.stream === 1 && one.type === HEADERS);
   for (let part = 0; part < 6; part++) {
-    await sleep(200);
-    raw.write(frame(WINDOW_UPDATE, 0, 1, uint32(3_000_000)));
+    await served.pass(patienceMs / 3);
+    raw.write(frame(WINDOW_UPDATE, 0, 1, uint32(500_000)));
   }
-  expect((await raw.body(1)).length).toBeGreaterThan(15_000_000);
+  expect((await raw.body(1)).length).toBe(3_000_000);
   expect(served.abuse).toEqual([]);
   raw.destroy();
 });

@@ -1,3 +1,4 @@
+import { ManualClock, repeat } from "@corvo/protocol";
 import { afterEach, expect, it } from "vitest";
 import { Budget, createRestHandler } from "../src/index.js";
 import { enqueueBytes, routes, type Served, serve } from "./harness.js";
@@ -11,13 +12,15 @@ afterEach(() => served.listener.close({ graceMs: 0 }));
 async function serveAll(hot: boolean, limits = {}): Promise<void> {
   const all = { messageBytesMax: 50_000, bufferedBytesMax: 100_000, ...limits };
   const budget = new Budget(all.bufferedBytesMax);
+  const clock = new ManualClock();
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end,
     limits: all,
     budget,
+    clock,
   });
-  served = await serve({ hot, limits: all, budget, http: (req, res) => void rest.handle(req, res) });
+  served = await serve({ hot, limits: all, budget, clock, http: (req, res) => void rest.handle(req, res) });
 }
 
 /** Sends the head and all but the last bytes of a body. */
@@ -64,11 +67,13 @@ it.each(surfaces)("%s: bodies that are refused for lack of memory take none", as
 });
 
 it.each(surfaces)("%s: a body that comes byte by byte is given up", async (_name, hot, path, type) => {
-  await serveAll(hot, { requestTimeoutMs: 300, requestProgressBytes: 1000 });
+  await serveAll(hot, { requestTimeoutMs: 3000, requestProgressBytes: 1000 });
   const raw = await begin(path, type, 40_000, 100);
-  const drip = setInterval(() => raw.write(" "), 20);
-  const response = await raw.response();
-  clearInterval(drip);
+  const stopDrip = repeat(served.clock, 250, () => raw.write(" "));
+  const answered = raw.response();
+  expect(await served.passUntil(answered)).toBeLessThan(30_000);
+  stopDrip();
+  const response = await answered;
   expect(response?.status === 200 || [408, 504].includes(response?.status ?? 0)).toBe(true);
   await until(() => served.listener.bufferedBytes === 0);
   raw.destroy();

@@ -1,5 +1,5 @@
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, expect, it } from "vitest";
 import { type BidiHandler, Budget, type ServerStreamHandler } from "../src/index.js";
 import {
   DATA,
@@ -14,7 +14,7 @@ import {
   SETTINGS,
   uint32,
 } from "./frames.js";
-import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
+import { enqueueBytes, frameBytes, noTimeouts, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
 
@@ -31,7 +31,7 @@ afterEach(async () => {
 async function serveTenants(hot: boolean): Promise<void> {
   served = await serve({
     hot,
-    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb },
+    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb, ...noTimeouts },
     authenticate: (header) => header("x-api-key"),
     budget: new Budget(10 * mb, (principal) => [String(principal)]),
   });
@@ -42,6 +42,8 @@ async function connect(settings?: Uint8Array): Promise<RawHttp2> {
   clients.push(client);
   return client;
 }
+
+const isReset = (client: RawHttp2): boolean => client.frames.some(({ type }) => type === RST_STREAM);
 
 /** Opens streams, each with a response of this size. */
 function ask(client: RawHttp2, tenant: string, streams: number, bytes: number): void {
@@ -58,7 +60,7 @@ it.each([{ hot: true }, { hot: false }])(
     ask(beta, "beta", 1, 3 * mb);
     const acme = await connect(noWindow);
     ask(acme, "acme", 30, mb);
-    await until(() => acme.frames.filter(({ type }) => type === RST_STREAM).length >= 23);
+    await served.passUntil(() => acme.frames.filter(({ type }) => type === RST_STREAM).length >= 23);
     beta.write(frame(SETTINGS, 0, 0, Buffer.from([0, 4, ...uint32(4 * mb)])));
     let bytes = 0;
     await beta.find((one) => one.type === DATA && (bytes += one.payload.length) > 3 * mb);
@@ -77,9 +79,8 @@ it.each([
   async ({ hot, unary }) => {
     const handler = { kind: "unary", handle: () => new Uint8Array(9 * mb) } as const;
     const own = unary ? { routes: [{ method: WorkerService.method.fetch, hot, handler }] } : {};
-    vi.useFakeTimers({ toFake: ["setInterval"] });
     const limits = { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb };
-    served = await serve({ hot, limits, ...own }).finally(() => vi.useRealTimers());
+    served = await serve({ hot, limits, ...own });
     const client = await connect(noWindow);
     const headers = post("/corvo.v1.WorkerService/Fetch", "application/proto");
     // The bytes of earlier tests count too, so the first check may come with the first response.
@@ -94,7 +95,7 @@ it("callers without a credential are one client, however many names they have", 
   let strangers = 0;
   served = await serve({
     hot: true,
-    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb },
+    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb, ...noTimeouts },
     authenticate: (header) =>
       header("x-api-key") === "beta" ? { name: "beta" } : { anonymous: true, name: strangers++ },
     budget: new Budget(10 * mb, (principal) => [String((principal as { name?: unknown } | undefined)?.name)]),
@@ -102,8 +103,7 @@ it("callers without a credential are one client, however many names they have", 
   const beta = await connect(noWindow);
   ask(beta, "beta", 1, 3 * mb);
   for (let i = 0; i < 12; i++) ask(await connect(noWindow), "none", 1, mb);
-  const isReset = (client: RawHttp2): boolean => client.frames.some(({ type }) => type === RST_STREAM);
-  await until(() => clients.filter(isReset).length >= 5 || isReset(beta));
+  await served.passUntil(() => clients.filter(isReset).length >= 5 || isReset(beta));
   expect(isReset(beta)).toBe(false);
 });
 
@@ -113,7 +113,7 @@ it.each([{ hot: true }, { hot: false }])("a connection that is not read is close
   const acme = await connect();
   acme.socket.pause();
   ask(acme, "acme", 50, mb);
-  await until(() => served.listener.connections === 1);
+  await served.passUntil(() => served.abuse.length > 0 && served.listener.connections === 1);
   await until(() => served.listener.calls === 0);
   ask(beta, "beta", 1, 1000);
   expect(await beta.find(({ type }) => type === DATA)).toBeDefined();
@@ -131,20 +131,20 @@ it.each([
   ["another handler", Buffer.from("GET /long HTTP/1.1\r\nHost: t\r\n\r\n")],
 ])("responses of %s count while they wait behind an earlier one", async (_name, long) => {
   served = await serve({
-    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb },
+    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb, ...noTimeouts },
     http: (_request, response) => void setImmediate(() => response.end(Buffer.alloc(mb))),
   });
   const raw = await RawHttp1.open(served.port);
   raw.write(request("Enqueue", enqueueBytes("mail", "wait")), ...new Array(20).fill(long));
-  await raw.untilClosed();
+  await served.passUntil(raw.untilClosed());
   expect(served.abuse).toEqual(["unread responses"]);
 });
 
 it("a stream of connect-node that is not read is reset", async () => {
-  served = await serve({ hot: false, limits: { readerTimeoutMs: 100 } });
+  served = await serve({ hot: false });
   const client = await connect(noWindow);
   ask(client, "acme", 1, 500_000);
-  expect(await client.find(({ type }) => type === RST_STREAM)).toBeDefined();
+  await served.passUntil(() => isReset(client));
   expect(served.errors).toEqual([]);
 });
 
@@ -160,11 +160,11 @@ it.each([
   });
   served = await serve({
     routes: [{ method: WorkerService.method.streamLifecycle, hot: false, handler: { kind: "bidi", open } }],
-    limits: { messageBytesMax: mb, bufferedBytesMax: mb, readerTimeoutMs: 3_600_000 },
+    limits: { messageBytesMax: mb, bufferedBytesMax: mb, ...noTimeouts },
   });
   const client = await connect(noWindow);
   ask(client, "acme", 1, 0);
-  await until(() => client.frames.some(({ type }) => type === RST_STREAM));
+  await served.passUntil(() => isReset(client));
   expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });
 
@@ -179,7 +179,7 @@ async function serveSmallWrites(hot: boolean): Promise<void> {
   };
   served = await serve({
     routes: [{ method: WorkerService.method.subscribe, hot, handler: { kind: "server_stream", handle } }],
-    limits: { messageBytesMax: mb, bufferedBytesMax: mb, readerTimeoutMs: 3_600_000 },
+    limits: { messageBytesMax: mb, bufferedBytesMax: mb, ...noTimeouts },
   });
 }
 
@@ -191,7 +191,7 @@ it.each([
   const client = await connect(noWindow);
   const headers = post("/corvo.v1.WorkerService/Subscribe", type);
   client.write(frame(HEADERS, END_HEADERS, 1, headers), frame(DATA, END_STREAM, 1, envelope(Buffer.alloc(0))));
-  expect(await client.find(({ type }) => type === RST_STREAM)).toBeDefined();
+  await served.passUntil(() => isReset(client));
   expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });
 
@@ -204,7 +204,7 @@ it.each([{ hot: true }, { hot: false }])("small writes count behind an earlier r
     envelope(Buffer.alloc(0)),
   );
   raw.write(...subscribe, ...subscribe);
-  await raw.untilClosed();
+  await served.passUntil(raw.untilClosed());
   expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });
 

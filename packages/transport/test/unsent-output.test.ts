@@ -2,7 +2,7 @@ import type { Http2ServerRequest, Http2Stream } from "node:http2";
 import { afterEach, expect, it } from "vitest";
 import { resetStream } from "../src/core/reset-stream.js";
 import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, SETTINGS, uint32 } from "./frames.js";
-import { type Served, serve } from "./harness.js";
+import { noTimeouts, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 
 let served: Served;
@@ -15,7 +15,7 @@ it("a blocked socket sends nothing but the response of a stream that was destroy
   const streams: Http2Stream[] = [];
   let reused = 0;
   served = await serve({
-    limits: { readerTimeoutMs: 3_600_000 },
+    limits: noTimeouts,
     http: (request) => {
       const { stream } = request as Http2ServerRequest;
       const own = Buffer.alloc(2 * windowBytes, "a");
@@ -43,7 +43,7 @@ it("a blocked socket sends nothing but the response of a stream that was destroy
   for (const _turn of [1, 2]) await new Promise(setImmediate);
 
   raw.socket.resume();
-  await until(() => reused === streamCount);
+  await served.passUntil(() => reused === streamCount);
   const received = (): Buffer[] => raw.frames.filter(({ type }) => type === DATA).map(({ payload }) => payload);
   await until(() => received().reduce((sum, { length }) => sum + length, 0) === streamCount * windowBytes);
   expect(received().filter((payload) => payload.includes("X")).length).toBe(0);

@@ -8,7 +8,6 @@ import type { RpcError } from "../src/index.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1, type Response1, request1 } from "./http1.js";
-import { useRunningClock } from "./running-clock.js";
 
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 let served: Served;
@@ -134,9 +133,11 @@ describe("requests that come whole", () => {
   it("that come before the last one is answered are answered after it", async () => {
     served = await serve();
     const raw = await RawHttp1.open(served.port);
-    raw.write(plain("slow", "sleep 100"));
+    raw.write(plain("slow", "hold"));
     await until(() => served.started.length === 1);
     raw.write(plain("next"), plain("last").subarray(0, 50));
+    await until(() => served.listener.bufferedBytes > 0);
+    served.release();
     expect(jobOf(await raw.response())).toBe("slow");
     expect(jobOf(await raw.response())).toBe("next");
     raw.write(plain("last").subarray(50));
@@ -145,13 +146,12 @@ describe("requests that come whole", () => {
   });
 
   it("a head whose rest does not come is Node's after a moment, with its own limits", async () => {
-    useRunningClock();
     served = await serve({ limits: { headersTimeoutMs: 200 } });
     const raw = await RawHttp1.open(served.port);
     raw.write(plain("first"));
     expect(jobOf(await raw.response())).toBe("first");
     raw.write(plain("second").subarray(0, 40));
-    await until(() => served.listener.wholeConnections === 0);
+    await served.passUntil(() => served.listener.wholeConnections === 0);
     expect((await raw.response())?.status).toBe(408);
     await raw.untilClosed();
   });
@@ -174,21 +174,21 @@ describe("requests that come whole", () => {
   });
 
   it("an idle connection ends, and so it does when the server goes; an answer that is owed is given", async () => {
-    useRunningClock();
     served = await serve({ limits: { idleTimeoutMs: 100 } });
     const idle = await RawHttp1.open(served.port);
     idle.write(plain("q"));
     expect((await idle.response())?.headers["keep-alive"]).toBe("timeout=0");
-    await idle.untilClosed();
+    await served.passUntil(idle.untilClosed());
     await served.listener.close({ graceMs: 0 });
 
     served = await serve();
     const [quiet, busy] = [await RawHttp1.open(served.port), await RawHttp1.open(served.port)];
     quiet.write(plain("q"));
     await quiet.response();
-    busy.write(plain("owed", "sleep 100"));
+    busy.write(plain("owed", "hold"));
     await until(() => served.listener.calls === 1);
     const over = served.listener.close({ graceMs: 10_000 });
+    served.release();
     const answer = await busy.response();
     expect([jobOf(answer), answer!.headers.connection]).toEqual(["owed", "close"]);
     await Promise.all([quiet.untilClosed(), busy.untilClosed(), over]);

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
+import { scanJsonValue, systemClock } from "@corvo/protocol";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { LongProtoToJson } from "../rest/encode-long.js";
 import { createRestHandler } from "../rest/handler.js";
@@ -15,7 +15,7 @@ beforeEach(() => {
   order = "";
   // Each step uses up its turn.
   let nowMs = 0;
-  vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 3));
+  vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => (nowMs += 3));
 });
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { scaled, seedOr } from "../../../../tools/scale.js";
 import { EnvelopeReader, envelopeBytes, MessageEnds } from "./envelope.js";
 import { EnvelopeWriter } from "./envelope-writer.js";
 
@@ -68,6 +69,7 @@ describe("envelopes", () => {
           expect(reader.held).toBe(0);
         },
       ),
+      { seed: seedOr(1), numRuns: scaled(100, 10_000) },
     );
   });
 

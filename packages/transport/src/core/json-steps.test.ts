@@ -3,6 +3,7 @@ import { ClusterService, ListWorkersResponseSchema } from "@corvo/gen/corvo/v1/c
 import { BulkGetJobsResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { HeartbeatRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
+import { makeStepsSlow } from "../../test/slow-steps.js";
 import { jsonCodec } from "./codec.js";
 import { jsonSteps } from "./json-steps.js";
 
@@ -34,9 +35,14 @@ test("other work runs while the only response becomes JSON", async () => {
   const workers = Array.from({ length: 20_000 }, (_, i) => ({ id: `worker-${i}`, hostname: "host" }));
   const answer = toBinary(listWorkers.output, create(listWorkers.output, { workers }));
   let turns = 0;
-  const turn = setInterval(() => turns++, 0);
+  makeStepsSlow();
+  const countTurn = (): void => {
+    turns++;
+    counting = setImmediate(countTurn);
+  };
+  let counting = setImmediate(countTurn);
   const json = await jsonCodec(listWorkers, undefined).onlyAnswer(answer, { aborted: false, principal: undefined });
-  clearInterval(turn);
+  clearImmediate(counting);
   expect(JSON.parse(json.toString()).workers).toHaveLength(20_000);
   expect(turns).toBeGreaterThan(3);
   await expect(

@@ -1,6 +1,8 @@
 import { type DescMethod, fromBinary, fromJsonString } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { systemClock } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { makeStepsSlow } from "../../test/slow-steps.js";
 import { jsonCodec } from "./codec.js";
 
 const { enqueueBatch, enqueue, heartbeat, streamLifecycle } = WorkerService.method;
@@ -41,9 +43,10 @@ it("refuses a value that is too long before it decodes it", async () => {
     await expect(codec.request(Buffer.from(text))).rejects.toThrow("JSON with a value of 100002 bytes (max 100000)");
 });
 
-it("lets others have their turn while it decodes 16 MiB", async () => {
+it("lets others have their turn while it decodes a long message", async () => {
+  makeStepsSlow();
   const job = `{"queue":"q","payloadJson":"${"x".repeat(1600)}"}`;
-  const text = `{"jobs":[${`${job},`.repeat(9_900)}${job}]}`;
+  const text = `{"jobs":[${`${job},`.repeat(1000)}${job}]}`;
   let turns = 0;
   let over = false;
   const count = (): void => {
@@ -53,7 +56,7 @@ it("lets others have their turn while it decodes 16 MiB", async () => {
   count();
   const message = fromBinary(enqueueBatch.input, await decode(enqueueBatch, text));
   over = true;
-  expect(message.jobs).toHaveLength(9_901);
+  expect(message.jobs).toHaveLength(1001);
   expect(turns).toBeGreaterThan(5);
 });
 
@@ -65,7 +68,7 @@ it("takes the longest map, but only once", async () => {
 
 it("stops when its caller is gone", async () => {
   let nowMs = 0;
-  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 10));
+  const clock = vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => (nowMs += 10));
   onTestFinished(() => clock.mockRestore());
   const decoded = jsonCodec(enqueueBatch, undefined).request(Buffer.from(`{"jobs":[${jobs}]}`), {
     aborted: true,

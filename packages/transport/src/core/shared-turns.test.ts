@@ -1,3 +1,4 @@
+import { systemClock } from "@corvo/protocol";
 import { afterEach, expect, test, vi } from "vitest";
 import { SharedTurns } from "./shared-turns.js";
 
@@ -5,7 +6,7 @@ afterEach(() => vi.restoreAllMocks());
 
 test("a client with one piece does not wait for all pieces of another", async () => {
   let nowMs = 0;
-  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => nowMs);
   const turns = new SharedTurns();
   const order: string[] = [];
   const piece = async (client: string): Promise<void> => {

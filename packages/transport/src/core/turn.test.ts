@@ -1,3 +1,4 @@
+import { systemClock } from "@corvo/protocol";
 import { afterEach, expect, test, vi } from "vitest";
 import { Turn } from "./turn.js";
 
@@ -5,7 +6,7 @@ afterEach(() => vi.restoreAllMocks());
 
 test("long work of many requests takes one step in a turn of the event loop, and clients take turns", async () => {
   let nowMs = 0;
-  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => nowMs);
   let order = "";
   const work = async (client: string): Promise<void> => {
     await new Turn({ client }).next();

@@ -7,6 +7,8 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { scanJsonValue } from "@corvo/protocol";
 import { describe, expect, test } from "vitest";
+import { scaled } from "../../../../tools/scale.js";
+import { makeStepsSlow } from "../../test/slow-steps.js";
 import { inTurns } from "../core/turn.js";
 import { JsonToProto } from "./decode.js";
 import { LongJsonToProto } from "./decode-long.js";
@@ -79,7 +81,7 @@ test.each([
   await expect(long(EnqueueBatchRequestSchema, text)).rejects.toEqual(said);
 });
 
-const repeated = (start: string, part: string, end: string, bytes = 16 * 1024 * 1024): Buffer =>
+const repeated = (start: string, part: string, end: string, bytes = scaled(4, 16) * 1024 * 1024): Buffer =>
   Buffer.from(start + part.repeat((bytes - start.length - end.length) / part.length) + end);
 
 test("a list is read only as far as a message may have values", async () => {
@@ -89,7 +91,7 @@ test("a list is read only as far as a message may have values", async () => {
   expect(decoder.bytesRead).toBeLessThan(2_000_100);
 });
 
-describe("16 MiB", () => {
+describe("very long bodies", () => {
   test.each<[string, Buffer, string]>([
     ["deep", repeated("", "[", ""), "invalid JSON"],
     ["white space", repeated("", " ", "{}"), "invalid JSON"],
@@ -133,6 +135,7 @@ describe("16 MiB", () => {
   });
 
   test("that are accepted give others their turn", async () => {
+    makeStepsSlow();
     for (const body of [
       repeated("{", '"k1":1,', '"z":1}'),
       repeated('{"jobs":[', `{"queue":"q","payload":"${"x".repeat(30_000)}"},`, '{"queue":"q"}]}'),

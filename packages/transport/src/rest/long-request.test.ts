@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { scanJsonValue, systemClock } from "@corvo/protocol";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Budget } from "../core/budget.js";
 import type { Call } from "../rpc.js";
 import { createRestHandler } from "./handler.js";
@@ -71,13 +71,17 @@ test.each([1, 2] as const)("the memory of a long HTTP/%i request counts until it
 test.each([1, 2] as const)("a long HTTP/%i request ends when its caller leaves while it is read", async (version) => {
   let values = 0;
   let leave = (): void => {};
+  // Each value seems to take a millisecond, however fast the machine is.
+  const startMs = systemClock.monotonicMs();
+  const clock = vi.spyOn(systemClock, "monotonicMs").mockImplementation(() => startMs + values);
+  onTestFinished(() => clock.mockRestore());
   onValue = () => {
     if (++values === 1) leave();
   };
   leave = server.open(version, "POST", path, body);
   await until(() => ended.length > 0);
   const valuesThen = values;
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
   expect(ended).toEqual(["canceled"]);
   expect(handled).toEqual([]);
   expect(budget.used).toBe(0);

@@ -20,6 +20,7 @@ import {
 import { scanJsonValue } from "@corvo/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { scaled, seedOr } from "../../../../tools/scale.js";
 import { JsonToProto } from "./decode.js";
 import { ProtoToJson } from "./encode.js";
 import { LongProtoToJson } from "./encode-long.js";
@@ -30,8 +31,8 @@ import { planOf } from "./plan.js";
 
 const decoder = new JsonToProto(scanJsonValue);
 const encoder = new ProtoToJson();
-const seed = Number(process.env.CORVO_SEED ?? Math.floor(Math.random() * 2 ** 31));
-const numRuns = Number(process.env.CORVO_RUNS ?? 100);
+const seed = seedOr(1);
+const numRuns = scaled(10, 2000);
 
 /** A message with every type of field, singular, optional, repeated and in maps. */
 function everyKind(): DescMessage {
