@@ -61,13 +61,14 @@ const platformFiles: Record<string, string> = {
   "packages/raft/src/peers/tls-link.ts": "implements a connection of Links",
   "packages/raft/src/peers/tls-links.ts": "implements Links",
   "packages/protocol/src/request-id.ts": "hashes requests",
-  "packages/view/src/view.ts": "creates the view's directory, and sends changes in intervals",
+  "packages/protocol/src/clock.ts": "implements Clock",
+  "packages/view/src/view.ts": "creates the view's directory",
   "packages/view/src/thread.ts": "starts the view's threads",
   "packages/view/src/exit-gate.ts": "lets the exit of the process wait for the view's threads",
   "packages/view/src/files.ts": "lists and deletes the files of SQLite",
   "packages/view/src/worker.ts": "runs in the view's thread",
   "packages/view/src/idle-indexer.ts": "runs in the view's thread",
-  "packages/view/src/readers.ts": "limits the time of the threads that read the view",
+  "packages/view/src/readers.ts": "lets other work run between two answers of the view's threads",
   "packages/view/src/digest.ts": "hashes the view for comparison",
   "packages/view/src/tags.ts": "SHA-256 of long tags",
 };
@@ -120,6 +121,53 @@ test("code below layer 4 reaches the platform only through Clock, Random, Disk a
     }
   }
   expect(faults).toEqual([]);
+});
+
+/** Reads of the real time, and real timers. The idle timeout of a socket (`socket.setTimeout`) belongs to Node. */
+const realTime =
+  /\b(Date\.now|new Date\(\)|performance\.now|process\.hrtime|AbortSignal\.timeout|systemClock)|(?<![.\w])set(Timeout|Interval)\b/;
+
+/** The files that may use the real time although the server was given another clock, and why. */
+const realTimeFiles: Record<string, string> = {
+  "server/src/startup/options.ts": "chooses the default clock",
+  "packages/transport/src/port.ts": "chooses the default clock",
+  "packages/transport/src/rest/handler.ts": "chooses the default clock",
+  "packages/transport/src/listener.ts": "chooses the default clock, and watches real sockets while it closes",
+  "packages/transport/src/core/turn.ts": "shares the real event loop",
+  "packages/transport/src/core/shared-turns.ts": "shares the real event loop",
+  "packages/transport/src/core/session-input.ts": "shares the real event loop",
+  "server/src/events/event-hub.ts": "shares the real event loop",
+  "server/src/startup/restart.ts": "waits until clients have noticed that their connections are closed",
+  "server/src/run-server.ts": "handles the signals of the process",
+  "server/src/log.ts": "writes the log of the process",
+  "server/src/admin/profile.ts": "profiles the process",
+  "server/src/admin/pprof.ts": "profiles the process",
+  "server/src/admin/restore-parts.ts": "also runs without a server, in `corvo restore`",
+  "server/src/admin/restore-warnings.ts": "also runs without a server, in `corvo restore`",
+  "server/src/cluster/recover.ts": "runs without a server",
+  "server/src/webhooks/names.ts": "runs in the thread that sends webhooks",
+  "packages/view/src/worker.ts": "runs in the search index's threads",
+  "packages/view/src/idle-indexer.ts": "runs in the search index's threads",
+  "packages/view/src/exit-gate.ts": "blocks while the process exits",
+  "packages/transport/src/rest/docs.ts": "contains a script for the browser",
+};
+
+test("the server, the transport and the search index take their time from the injected clock", () => {
+  const uses = ["server", "packages/transport", "packages/view"]
+    .flatMap((owner) => [...files(join(root, owner, "src"))])
+    .filter((file) => !file.endsWith(".test.ts"))
+    .flatMap((file) =>
+      readFileSync(file, "utf8")
+        .split("\n")
+        .map((line, at) => ({ name: relative(root, file), line: at + 1, code: line.trim() }))
+        .filter(({ code }) => !/^(\/\/|\/?\*)/.test(code) && realTime.test(code)),
+    );
+  const faults = uses
+    .filter(({ name }) => !(name in realTimeFiles))
+    .map(({ name, line, code }) => `${name}:${line}: ${code} uses the real time; use the injected Clock`);
+  expect(faults).toEqual([]);
+  const unneeded = Object.keys(realTimeFiles).filter((file) => !uses.some(({ name }) => name === file));
+  expect(unneeded, "exceptions that are no longer needed").toEqual([]);
 });
 
 test("the engine imports only @corvo/protocol and @corvo/gen", () => {
