@@ -16,7 +16,8 @@ export async function work(rest: Rest, queue: string, how: "ack" | "fail" = "ack
 }
 
 /** Like `everyRow`: jobs that have keys or links, and are moved or added by a step. */
-export function linkRows(pair: () => OneAndFour): void {
+/** Run these before other tests add chains, because they compare the list of chains. */
+export function relationRows(pair: () => OneAndFour): void {
   describe("relations between shards", () => {
     test("a chain goes through queues of several shards, with a result from step to step", async () => {
       await pair().same(async ({ rest }) => {
@@ -101,7 +102,9 @@ export function linkRows(pair: () => OneAndFour): void {
       return [seen, json, (await rest.get(`jobs/${parent.job_id}/children`)).json.total];
     });
   });
+}
 
+export function linkRows(pair: () => OneAndFour): void {
   test("a job that is moved holds the unique key of its first queue until it ends", async () => {
     await pair().same(async ({ rest }) => {
       const names = inEachShard("unique");

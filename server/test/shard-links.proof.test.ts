@@ -6,7 +6,7 @@ import { serveInRealTime } from "./harness.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
 import { keyRows } from "./shard-key-rows.js";
 import { leaseRows } from "./shard-lease-rows.js";
-import { linkRows, move, work } from "./shard-link-rows.js";
+import { linkRows, move, relationRows, work } from "./shard-link-rows.js";
 import { inEachShard, moreRows } from "./shard-more-rows.js";
 import { hour } from "./shard-rows.js";
 
@@ -18,6 +18,7 @@ beforeAll(async () => {
   );
 });
 
+relationRows(() => pair);
 moreRows(() => pair);
 linkRows(() => pair);
 keyRows(() => pair);

@@ -11,7 +11,7 @@ import { Stream } from "./lifecycle-stream.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
 import { runningClock } from "./running-clock.js";
 import { keyRows } from "./shard-key-rows.js";
-import { linkRows } from "./shard-link-rows.js";
+import { linkRows, relationRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues } from "./shard-rows.js";
 
@@ -75,7 +75,7 @@ test("the nodes share the leadership, and each answers for all shards", async ()
     }
 });
 
-if (proving) for (const rows of [everyRow, moreRows, linkRows, keyRows]) rows(() => pair);
+if (proving) for (const rows of [everyRow, relationRows, moreRows, linkRows, keyRows]) rows(() => pair);
 
 test.runIf(proving)("requests that are repeated after their jobs have moved get their first responses", async () => {
   await pair.same(async ({ rest, rpc }) => {

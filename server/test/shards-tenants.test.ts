@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { shardOfQueue } from "@corvo/protocol";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { proving } from "../../tools/scale.js";
 import { examineBackupFile } from "../src/index.js";
 import { AuthServer, admin, as } from "./auth-server.js";
@@ -208,6 +208,8 @@ test("a key with a queue scope waits for the jobs of all shards that it can see,
 test.runIf(proving)(
   "a key with a queue scope waits for a job that has left its shard, if it can see the new queue",
   async () => {
+    const passing = setInterval(() => auth.server.clock.advance(5), 5);
+    onTestFinished(() => clearInterval(passing));
     const scoped = as(await newKey({ name: "follows", role: "worker", queue_scope: "f-*" }));
     const [own, seen] = inEachShard("f-");
     const complete = async (queue: string) => {

@@ -65,7 +65,7 @@ export class StreamPool {
       session.on("error", () => {
         /* every stream of the session reports the error */
       });
-      session.once("connect", () => session.setLocalWindowSize(16 * 1024 * 1024));
+      session.once("connect", () => session.destroyed || session.setLocalWindowSize(16 * 1024 * 1024));
       home = { session, streams: 0 };
       this.sessions.push(home);
     }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { settled } from "../test/support/clock.js";
 import { bytes, Cluster, text } from "../test/support/cluster.js";
 import { coreModule } from "../test/support/core.js";
@@ -91,12 +92,13 @@ async function crashAt(stopAt: number, reaching: number): Promise<{ done: boolea
   return { done: false };
 }
 
-test("a power cut at every wait for the disk loses nothing that was delivered", async () => {
+test("a power cut during a wait for the disk loses nothing that was delivered", async () => {
   await coreModule();
   let waits = 0;
-  for (let done = false; !done; waits++) {
-    done = (await crashAt(waits, 0)).done;
-    if (!done) for (const reaching of [1, 2, 99]) await crashAt(waits, reaching);
-  }
+  // `npm test` cuts at every third wait, and takes turns with the number of writes that still reach the disk.
+  const amounts = [0, 1, 2, 99];
+  for (let done = false; !done; waits += scaled(3, 1))
+    for (const reaching of scaled([amounts[waits % amounts.length]], amounts))
+      done ||= (await crashAt(waits, reaching)).done;
   expect(waits).toBeGreaterThan(20);
 });

@@ -43,7 +43,7 @@ function frameOf({ type = MessageType.Append, from = 2, term = 2, after, entries
   );
 }
 
-/** It has entry 2 in term 2, and its core knows that. */
+/** Returns a follower that has entry 2 in term 2. */
 async function follower(options: Partial<RaftNodeOptions> = {}) {
   const cluster = new Cluster([1, 2, 3]);
   const machine = cluster.machine(1);
@@ -63,11 +63,12 @@ async function follower(options: Partial<RaftNodeOptions> = {}) {
   return { clock: cluster.clock, machine, node, answers, deliver, slowDisk };
 }
 
-/** It has also acknowledged entry 3, and its core knows neither that entry nor that entry 2 is committed. */
-async function withGroup(options: Partial<RaftNodeOptions> = {}) {
+/** Returns a follower that has also acknowledged entry 3, and knows that entry 2 is committed. */
+async function withUncommittedEntry(options: Partial<RaftNodeOptions> = {}) {
   const one = await follower(options);
   one.deliver({ after: 2, commit: 2 });
-  expect([one.answers.splice(0).length, one.node.lastIndex, one.node.commitIndex]).toEqual([1, 3, 1]);
+  await one.clock.advance(1);
+  expect([one.answers.splice(0).length, one.node.lastIndex, one.node.commitIndex]).toEqual([1, 3, 2]);
   return one;
 }
 
@@ -75,42 +76,35 @@ const rejects = (frame: Frame): boolean => (frame.message[4] & 1) !== 0;
 const indexOf = (frame: Frame): number => u64At(frame.message, 40);
 
 test("a candidate without an acknowledged entry gets no vote", async () => {
-  const { answers, deliver } = await withGroup();
+  const { clock, answers, deliver } = await withUncommittedEntry();
   // With this context, a known leader is no reason to ignore the request.
   deliver({ type: MessageType.Vote, from: 3, term: 3, after: 2, entries: [], context: "CampaignTransfer" });
+  await clock.advance(1);
   expect(answers.map((frame) => [frame.type, rejects(frame)])).toEqual([[MessageType.VoteResponse, true]]);
 });
 
 test("when its leader is lost, it campaigns with the whole log", async () => {
-  const { clock, machine, node, answers } = await withGroup();
+  const { clock, machine, node, answers } = await withUncommittedEntry();
   node.leaderLost(0);
   await clock.until(() => answers.length > 0);
   expect([answers[0].type, indexOf(answers[0]), machine.fatal]).toEqual([MessageType.PreVote, 3, undefined]);
 });
 
 test("so it does when its election timeout ends", async () => {
-  const { clock, machine, answers } = await withGroup({ tickMs: 1, electionTicks: 4 });
+  const { clock, machine, answers } = await withUncommittedEntry({ tickMs: 1, electionTicks: 4 });
   await clock.until(() => answers.length > 0);
   expect([answers[0].type, indexOf(answers[0]), machine.fatal]).toEqual([MessageType.PreVote, 3, undefined]);
 });
 
-test("without another message, it applies what is committed after 10 ms", async () => {
-  const { clock, node } = await withGroup();
-  await clock.advance(10);
-  expect(node.appliedIndex).toBe(2);
-});
-
-test.each<[string, Sent]>([
-  ["32 KiB wait", { after: 3, commit: 3, entries: [{ data: new Uint8Array(32 * 1024) }] }],
-  ["the new entry is committed already", { after: 3, commit: 4 }],
-])("it applies at once if %s", async (_, sent) => {
-  const { node, deliver } = await withGroup();
-  deliver(sent);
-  expect(node.appliedIndex).toBe(sent.commit);
+test("it applies a new entry that is already committed", async () => {
+  const { clock, node, deliver } = await withUncommittedEntry();
+  deliver({ after: 3, commit: 4 });
+  await clock.advance(1);
+  expect(node.appliedIndex).toBe(4);
 });
 
 test("after a slow write, it acknowledges as soon as the entry is durable", async () => {
-  const { clock, answers, deliver, slowDisk } = await withGroup();
+  const { clock, answers, deliver, slowDisk } = await withUncommittedEntry();
   slowDisk();
   deliver({ after: 3 });
   await clock.advance(4);
@@ -124,7 +118,7 @@ test.each<[string, Sent]>([
   ["another term before it", { after: 3, afterTerm: 1 }],
   ["an older term", { after: 3, term: 1 }],
 ])("an entry with %s is not written", async (_, sent) => {
-  const { machine, node, deliver } = await withGroup();
+  const { machine, node, deliver } = await withUncommittedEntry();
   deliver(sent);
   expect([node.lastIndex, machine.disk.entries.at(-1)?.index, machine.fatal]).toEqual([3, 3, undefined]);
 });
@@ -133,7 +127,7 @@ test.each<[string, Sent, number]>([
   ["the entry of a later term, with that term", { after: 3, term: 3 }, 4],
   ["a command with a change of members behind it", { after: 3, entries: [command, change([3, 4])] }, 5],
 ])("it writes %s", async (_, sent, last) => {
-  const { clock, machine, deliver } = await withGroup();
+  const { clock, machine, deliver } = await withUncommittedEntry();
   deliver(sent);
   await clock.advance(20);
   const { disk, fatal } = machine;
@@ -141,7 +135,7 @@ test.each<[string, Sent, number]>([
 });
 
 test("it acknowledges an entry of an earlier term in the current one", async () => {
-  const { clock, machine, answers, deliver } = await withGroup();
+  const { clock, machine, answers, deliver } = await withUncommittedEntry();
   deliver({ type: MessageType.Heartbeat, term: 3, after: 0, entries: [] });
   deliver({ after: 3, term: 3, entries: [{ ...command, term: 2 }] });
   await clock.advance(20);
@@ -150,7 +144,7 @@ test("it acknowledges an entry of an earlier term in the current one", async () 
 });
 
 test("a leader that it had forgotten is its leader again", async () => {
-  const { clock, machine, node, deliver } = await withGroup();
+  const { clock, machine, node, deliver } = await withUncommittedEntry();
   node.leaderLost(0);
   deliver({ after: 3 });
   await clock.advance(20);

@@ -6,6 +6,7 @@ import {
   type StorageIdentity,
 } from "@corvo/storage";
 import { beforeAll, expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { settled, VirtualClock } from "../test/support/clock.js";
 import { bytes, text } from "../test/support/cluster.js";
 import { coreModule } from "../test/support/core.js";
@@ -94,7 +95,7 @@ async function live(disk: SimulatedDisk, host: Host, seed: number): Promise<void
   }
 }
 
-test("a power cut at every change of the disk loses nothing acknowledged", async () => {
+test("a power cut during a change of the disk loses nothing acknowledged", async () => {
   const made = async (seed: number) => {
     const disk = new SimulatedDisk({ random: () => random.next() });
     const random = new SeededRandom(seed);
@@ -109,7 +110,7 @@ test("a power cut at every change of the disk loses nothing acknowledged", async
   const changes = whole.changes - before;
   expect(changes).toBeGreaterThan(30);
 
-  for (let cut = 1; cut <= changes; cut++) {
+  for (let cut = 1; cut <= changes; cut += scaled(5, 1)) {
     const disk = await made(cut);
     const start = disk.changes;
     const host: Host = { state: [], acknowledged: 0, fatal: 0 };

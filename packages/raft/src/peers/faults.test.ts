@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { scaled, seeds } from "../../../../tools/scale.js";
+import { requestedSeed, scaled, seeds } from "../../../../tools/scale.js";
 import { bytes, type Machine, text } from "../../test/support/cluster.js";
 import { coreModule } from "../../test/support/core.js";
 import { PeerCluster } from "../../test/support/peer-cluster.js";
@@ -10,7 +10,7 @@ beforeAll(async () => {
 
 const ids = [1, 2, 3];
 const seconds = 40;
-const fixedSeeds = scaled([1, 2], [1, 2, 3, 4, 5, 6]);
+const fixedSeeds = scaled([1], [1, 2, 3, 4, 5, 6]);
 
 /** Fails when two members lead in one term, or when an index is delivered with two contents. */
 function watchSafety(cluster: PeerCluster): { delivered: Map<number, string>; terms: Map<number, number> } {
@@ -93,5 +93,6 @@ test("broken connections and restarts lose nothing, and the cluster works afterw
       }),
     );
   // If leaders did not change, the runs prove nothing.
-  if (elections.length > 1) expect(elections.reduce((sum, count) => sum + count)).toBeGreaterThan(2 * elections.length);
+  if (requestedSeed === undefined)
+    expect(elections.reduce((sum, count) => sum + count)).toBeGreaterThan(2 * elections.length);
 });
