@@ -1,11 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { sleep } from "@corvo/protocol";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/index.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
+import { runningClock } from "./running-clock.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 
 /** The same calls on servers with one and with four shards. Links between shards are in `shard-links.proof.test.ts`. */
@@ -14,15 +16,20 @@ import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 const restoredShards = scaled(2, 4);
 const withoutSearch = { "read-view": "false" };
 
+/** A stream pauses after a frame that got no jobs, so time has to pass. */
+const clock = runningClock();
 let pair: OneAndFour;
 beforeAll(async () => {
-  pair = await oneAndFour({ "stream-max-fps": "0", "webhook-allow-private": "true" });
+  pair = await oneAndFour(
+    { "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" },
+    (flags) => serve(flags, undefined, { clock }),
+  );
 });
 
 everyRow(() => pair);
 
 test("a bulk operation skips a job that has died again since its preview", async () => {
-  await pair.same(async ({ rest, clock }) => {
+  await pair.same(async ({ rest }) => {
     const die = async (queue: string) => rest.post(`fail/${(await rest.take(queue, hour)).job_id}`, { error: "no" });
     const names = queues.slice(0, 3).map((queue) => `died-${queue}`);
     const ids: string[] = [];
@@ -33,7 +40,7 @@ test("a bulk operation skips a job that has died again since its preview", async
     await searchable(rest);
     const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter: { queue_prefix: "died-" } }))
       .json;
-    clock.advance(1);
+    await sleep(clock, 1);
     await rest.post(`jobs/${ids[1]}/retry`);
     await die(names[1]);
     const { json } = await rest.post("jobs/bulk", { action: "delete", token, unchanged: true });

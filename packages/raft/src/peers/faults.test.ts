@@ -10,7 +10,7 @@ beforeAll(async () => {
 
 const ids = [1, 2, 3];
 const seconds = 40;
-const fixedSeeds = scaled([1], [1, 2, 3, 4, 5, 6]);
+const fixedSeeds = scaled([1, 2], [1, 2, 3, 4, 5, 6]);
 
 /** Fails when two members lead in one term, or when an index is delivered with two contents. */
 function watchSafety(cluster: PeerCluster): { delivered: Map<number, string>; terms: Map<number, number> } {
