@@ -86,7 +86,7 @@ describe("frames", () => {
   });
 });
 
-test.each(scaled<typeof transports>(["grpc", "rest"], transports))(
+test.each(scaled<readonly (typeof transports)[number][]>(["grpc", "rest"], transports))(
   "%s: each method has the same outcome at a follower and at the leader",
   async (transport) => {
     const [here, there] = [targetOf(follower.clientUrl), targetOf(leader.clientUrl)];
