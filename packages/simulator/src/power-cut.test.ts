@@ -46,9 +46,9 @@ function atDiskOperations(grouping: Grouping, faultsAt: (change: number) => Faul
   return withSeed(seedOr(1), async (seed) => {
     const { changes } = await run(seed, short, []);
     const all = changes.map((_, i) => i + 1);
-    const groups = Map.groupBy(all, (change) => grouping(changes[change - 1]));
-    groups.delete(undefined);
-    const sample = [...groups.values()].map((group) => group[group.length >> 1]);
+    const names = changes.map(grouping);
+    const groups = [...new Set(names)].flatMap((name) => (name ? [all.filter((_, i) => names[i] === name)] : []));
+    const sample = groups.map((group) => group[group.length >> 1]);
     const reports: PowerCutReport[] = [];
     for (const change of scaled(sample, all)) reports.push(await run(seed, short, faultsAt(change)));
     expect(reports.length).toBeGreaterThan(3);
