@@ -111,7 +111,8 @@ test("effects between four shards on three nodes happen once and in order under 
   const endMs = performance.now() + proofSeconds * 1000;
   let struck = 0;
   let causes: Cause[] = [];
-  for (const seed of seeds([])) {
+  // With seed 3005, a callback was once neither live nor completed. The load and the checks have changed since.
+  for (const seed of seeds([3005])) {
     const again = `CORVO_SEED=${seed} CORVO_PROVE_SECONDS=3600 npx vitest run conformance/test/cluster/shard-faults`;
     const effects = new Effects();
     const cleanUp = cleanUpFromHere(); // The disks of the machines take memory.
