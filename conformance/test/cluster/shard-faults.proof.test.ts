@@ -119,6 +119,7 @@ test("effects between four shards on three nodes happen once and in order under 
     struck += await tormented(shuffled(availableFaults(hasMachines), seed), seed, endMs, effects).finally(cleanUp);
     expect(effects.faults.slice(0, 20), again).toEqual([]);
     causes = causes.concat(effects.causes);
+    if (performance.now() >= endMs) break; // The fixed seed counts towards the time, too.
   }
   console.log(summary(struck, causes));
   expect(new Set(causes).size).toBe(7);
