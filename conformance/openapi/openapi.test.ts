@@ -44,8 +44,8 @@ test("the server serves the generated document", async () => {
 const operations = api.operations.filter(({ template }) => template !== "/api/v1/admin/restore");
 
 test.each(operations)("$method $template accepts a valid request and rejects invalid ones", async (described) => {
-  // Seed 1 found a rule for acks that the document lacked, and seed 2 a search that accepted an invalid `payload_jq`.
-  for (const seed of seeds([1, 2], 0.5 / operations.length)) await checkOperation(described, seed);
+  // Seeds 1 and 599210511 found gaps in the document, and seed 2 a search that accepted an invalid `payload_jq`.
+  for (const seed of seeds([1, 2, 599210511], 0.5 / operations.length)) await checkOperation(described, seed);
 });
 
 async function checkOperation(described: Described, seed: number): Promise<void> {

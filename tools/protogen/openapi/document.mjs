@@ -161,7 +161,9 @@ function failures(binding, takesRequestId, named) {
   all[401] = ref("Unauthorized");
   all[403] = ref("Forbidden");
   const namesSomething = binding.segments.some((s) => typeof s !== "string") || named.some((f) => f.name === "name");
-  if (namesSomething && !rules.refusedWith400) all[404] = ref("NotFound");
+  // A new job can name a batch that does not exist.
+  const addsJobs = /^Enqueue(Batch)?Request$/.test(method.input.name);
+  if ((namesSomething || addsJobs) && !rules.refusedWith400) all[404] = ref("NotFound");
   const fenced = method.input.fields.some((f) => f.name === "fence");
   const waits = method.input.fields.some((f) => f.name === "min_index");
   const changes = verb !== "GET" && method.idempotency !== 1;
