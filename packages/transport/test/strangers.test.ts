@@ -6,7 +6,7 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { systemClock } from "@corvo/protocol";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { SharedTurns } from "../src/core/shared-turns.js";
-import { type BidiHandler, Budget, type ListenerOptions } from "../src/index.js";
+import { type BidiHandler, Budget } from "../src/index.js";
 import { envelope } from "./frames.js";
 import { routes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
@@ -23,7 +23,7 @@ afterEach(async () => {
 /** The name under which the next connections are counted, instead of their address. */
 let address = "";
 
-async function serveStream(open: BidiHandler["open"], hot: boolean, more: Partial<ListenerOptions> = {}) {
+async function serveStream(open: BidiHandler["open"], hot: boolean, more: Parameters<typeof serve>[0] = {}) {
   served = await serve({
     routes: [routes(true)[0], { method: WorkerService.method.streamLifecycle, hot, handler: { kind: "bidi", open } }],
     authenticate: (header) => (header("x-api-key") === undefined ? { anonymous: true } : "somebody"),
