@@ -7,10 +7,12 @@ import { text as readText } from "node:stream/consumers";
 import { ArchiveSegments, BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from "@corvo/storage";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { headerFields } from "../../packages/engine/src/snapshot/format.js";
+import { scaled } from "../../tools/scale.js";
 import { staging } from "../src/admin/restore.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { steady } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 /** Jobs in every state, with history, and queues with settings. */
 async function fill(server: TestServer): Promise<Record<string, string>> {
@@ -66,7 +68,7 @@ async function everything(server: TestServer, ids: Record<string, string>) {
 }
 
 it("a backup made while the node works is restored to the same content, offline and over HTTP", async () => {
-  const source = await serve();
+  const source = await serve(withoutSearch);
   const ids = await fill(source);
   const before = await everything(source, ids);
   const { status, bytes } = await download(source);
@@ -81,7 +83,7 @@ it("a backup made while the node works is restored to the same content, offline 
   const restored = await restoreDirectory(file, target);
   expect(restored.contentDigest).toBe(examined.contentDigest);
   await expect(restoreDirectory(file, target)).rejects.toThrow("not empty");
-  const offline = await serve({}, target);
+  const offline = await serve(withoutSearch, target);
   expect(await everything(offline, ids)).toEqual(before);
   // A new cluster, with fences that the old one never issues.
   await offline.rest.post("queues/mail/resume");
@@ -93,7 +95,7 @@ it("a backup made while the node works is restored to the same content, offline 
     JSON.parse(readFileSync(join(path, "identity"), "utf8").split("\n")[0]).clusterId;
   expect(whose(target)).not.toBe(whose(source.dir));
 
-  const empty = await serve();
+  const empty = await serve(withoutSearch);
   const answer = await empty.rest.post("admin/restore", bytes);
   expect(answer.json).toMatchObject({
     status: "ok",
@@ -130,14 +132,14 @@ async function forged(
 }
 
 it("a hostile archive changes nothing", async () => {
-  const source = await serve();
+  const source = await serve(withoutSearch);
   await fill(source);
   const { bytes } = await download(source);
-  const other = await serve();
+  const other = await serve(withoutSearch);
   await fill(other);
   const { bytes: foreign } = await download(other);
   await other.stop();
-  const empty = await serve();
+  const empty = await serve(withoutSearch);
   const content = (): string[] =>
     readdirSync(empty.dir, { recursive: true })
       .map(String)
@@ -163,9 +165,10 @@ it("a hostile archive changes nothing", async () => {
     ),
   };
   // Flips single bits, some in every type of record.
-  for (let i = 0; i < 60; i++) {
+  const flips = scaled(30, 600);
+  for (let i = 0; i < flips; i++) {
     const flipped = parts(bytes);
-    const byte = 8 + Math.floor((i * (bytes.length - 9)) / 59);
+    const byte = 8 + Math.floor((i * (bytes.length - 9)) / (flips - 1));
     flipped[byte] ^= 1 << (i % 8);
     hostile[`bit ${i % 8} of byte ${byte} of ${bytes.length}`] = flipped;
   }
@@ -227,7 +230,7 @@ it("a hostile archive changes nothing", async () => {
 });
 
 it("Corvo's JSON: all jobs, with and without documents; every one comes back as a new pending job", async () => {
-  const source = await serve();
+  const source = await serve(withoutSearch);
   const ids = await fill(source);
   const { json } = await source.rest.get("admin/backup?format=json");
   expect(json.meta).toEqual({ format: 1 });
@@ -243,7 +246,7 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
     checkpoint: null,
   });
   expect(json.queues.map((queue: { name: string }) => queue.name).sort()).toEqual(["mail", "slow", "work"]);
-  const target = await serve();
+  const target = await serve(withoutSearch);
   const answer = await target.rest.post("admin/restore", json);
   const warnings = ["earlier attempts", "held", "of the queue"].map((words) => expect.stringContaining(words));
   expect(answer.json).toEqual({
@@ -267,11 +270,11 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
 });
 
 it("Corvo's JSON with states: finished jobs do not run again, scheduled ones keep their time, held ones wait for a person", async () => {
-  const source = await serve();
+  const source = await serve(withoutSearch);
   await fill(source);
   const { json } = await source.rest.get("admin/backup?format=json");
   json.jobs.push({ queue: "by-hand" }); // without a state
-  const target = await serve();
+  const target = await serve(withoutSearch);
   const path = "admin/restore?state=pending,active,retrying,scheduled";
   const warnings = ["earlier attempts", "of the queue"].map((words) => expect.stringContaining(words));
   const answer = { status: "ok", restored_jobs: 5, skipped_jobs: 4, namespace: "default", warnings };
@@ -330,6 +333,8 @@ it("an export that is not read keeps no old files from being deleted", async () 
   const stream = session.request({ ":path": "/api/v1/admin/backup?format=json" });
   await once(stream, "response");
   await server.rest.post(`jobs/${await server.rest.add("old")}/cancel`);
+  await server.advance(2000);
+  await server.advance(2000);
   await expect.poll(() => drops.mock.settledResults.map(({ type }) => type)).toContain("fulfilled");
   expect(JSON.parse(await readText(stream))).toMatchObject({ jobs: Array(8).fill({ queue: "q" }) });
   session.close();

@@ -1,59 +1,37 @@
-import { execFile, spawnSync } from "node:child_process";
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeSync } from "node:fs";
+// Each store gets a small disk of its own, which becomes full while the others have room.
+import { execFile } from "node:child_process";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { staging } from "../src/admin/restore.js";
-import { temporaryDirectory } from "./harness.js";
-import { type ServerProcess, startProcess } from "./process.js";
+import { cleanUpFromHere, cleanUps } from "./clean-up.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { corvoArgs, type ServerProcess, startProcess } from "./process.js";
 import { Rest } from "./rest.js";
+import { canMountDisks, fillDisk, mountDisk, resizeDisk } from "./small-disk.js";
+import { withoutSearch } from "./small-files.js";
 
-/** Each store on its own small disk, which becomes full while the others have room. */
+beforeEach(cleanUpFromHere);
+
 const home = temporaryDirectory();
-const mounts: string[] = [];
-const servers: ServerProcess[] = [];
-function mount(path: string, sizeKiB: number): boolean {
-  mkdirSync(path, { recursive: true });
-  const done = spawnSync("mount", ["-t", "tmpfs", "-o", `size=${sizeKiB}k,mode=700`, "corvo-test", path]).status === 0;
-  if (done) mounts.push(path);
-  return done;
-}
-const grow = (path: string, sizeKiB: number): void => void spawnSync("mount", ["-o", `remount,size=${sizeKiB}k`, path]);
-const possible = mount(join(home, "probe"), 64);
-if (!possible) console.warn("skipped: a small disk cannot be mounted here");
-beforeAll(() => vi.setConfig({ testTimeout: 300_000 }));
-afterAll(async () => {
-  for (const server of servers) if (!server.gone) await server.signal("SIGKILL");
-  for (const path of mounts.reverse()) spawnSync("umount", ["--lazy", path]);
-});
+const possible = canMountDisks();
+const sizes = { "log-segment-size": "64KiB", "archive-reserve": "64MiB" };
+const oftenSnapshots = { ...sizes, "snapshot-threshold": "20", "snapshot-log-min": "64KiB", ...withoutSearch };
 
-async function start(dir: string, flags: Record<string, string> = {}): Promise<{ server: ServerProcess; rest: Rest }> {
-  const server = await startProcess(dir, {
-    "log-segment-size": "64KiB",
-    "archive-reserve": "64MiB",
-    "shutdown-timeout": "2s",
-    ...flags,
-  });
-  servers.push(server);
-  return { server, rest: new Rest(server.port) };
+/** Starts a server that the test can kill. */
+async function start(dir: string): Promise<{ server: ServerProcess; rest: Rest }> {
+  const server = await startProcess(dir, oftenSnapshots);
+  const rest = new Rest(server.port);
+  cleanUps.push(() => rest.close());
+  return { server, rest };
 }
 
-/** Fills the disk. */
-function fill(path: string): string {
-  const filler = join(path, "filler");
-  const file = openSync(filler, "w");
-  try {
-    for (const block = Buffer.alloc(4096); ; ) writeSync(file, block);
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code !== "ENOSPC") throw thrown;
-  } finally {
-    closeSync(file);
+/** Polls until the condition holds. The clock of `server` moves meanwhile, so that it tries its disk again. */
+async function until(holds: () => Promise<boolean>, server?: TestServer): Promise<void> {
+  while (!(await holds())) {
+    server?.clock.advance(100);
+    await new Promise((resolve) => setTimeout(resolve, 10));
   }
-  return filler;
-}
-
-async function until(true_: () => Promise<boolean>): Promise<void> {
-  while (!(await true_())) await new Promise((resolve) => setTimeout(resolve, 20));
 }
 
 async function add(rest: Rest, count: number, payload = ""): Promise<string[]> {
@@ -69,12 +47,11 @@ it.skipIf(!possible)(
   async () => {
     const dir = join(home, "a");
     const archive = join(dir, "snapshots", "archive");
-    mount(archive, 68 * 1024); // its reserve, and some more
-    const flags = { "snapshot-threshold": "20", "snapshot-log-min": "64KiB" };
-    const { server, rest } = await start(dir, flags);
+    mountDisk(archive, 68 * 1024); // its reserve, and some more
+    const { server, rest } = await start(dir);
     await until(async () => existsSync(join(archive, "reserve")));
     const ids = await add(rest, 200);
-    const filler = fill(archive);
+    const filler = fillDisk(archive);
     const acked: string[] = [];
     const ackOne = async (): Promise<void> => {
       const job = await rest.take("q");
@@ -96,9 +73,9 @@ it.skipIf(!possible)(
     ids.push(await rest.add("q"));
     await ackOne();
     expect(await server.signal("SIGKILL")).toBe("SIGKILL");
-    const again = await start(dir, flags);
+    const again = await serve(oftenSnapshots, dir);
     for (const id of ids) expect((await again.rest.job(id)).state).toBe(acked.includes(id) ? "completed" : "pending");
-    expect(await again.server.signal("SIGTERM")).toBe(0);
+    await again.stop();
   },
 );
 
@@ -107,10 +84,9 @@ it.skipIf(!possible)(
   async () => {
     const dir = join(home, "s");
     const snapshots = join(dir, "snapshots");
-    mount(snapshots, 128);
-    mount(join(snapshots, "archive"), 68 * 1024); // finished jobs still have room
-    const flags = { "snapshot-threshold": "20", "snapshot-log-min": "64KiB" };
-    const { server, rest } = await start(dir, flags);
+    mountDisk(snapshots, 128);
+    mountDisk(join(snapshots, "archive"), 68 * 1024); // finished jobs still have room
+    const { server, rest } = await start(dir);
     const ids: string[] = [];
     for (let i = 0; i < 4; i++) ids.push(...(await add(rest, 100, "x".repeat(2000))));
     // A snapshot is due when the log is larger than the state: jobs are added and deleted.
@@ -125,16 +101,16 @@ it.skipIf(!possible)(
     expect((await rest.post(`ack/${job_id}`, { fence })).status).toBe(200);
     expect(await server.signal("SIGKILL")).toBe("SIGKILL");
 
-    const again = await start(dir, flags);
+    const again = await serve(oftenSnapshots, dir);
     expect((await again.rest.get("queues")).json).toMatchObject([{ name: "q", pending: ids.length - 1, completed: 1 }]);
     const index = async (): Promise<number> => (await again.rest.get("cluster/status")).json.snapshot.latest_index ?? 0;
     const before = await index();
-    grow(snapshots, 64 * 1024);
-    while ((await index()) <= before) await churn(again.rest);
-    expect(await again.server.signal("SIGTERM")).toBe(0);
-    const last = await start(dir, flags);
+    resizeDisk(snapshots, 64 * 1024);
+    await until(() => churn(again.rest).then(async () => (await index()) > before), again);
+    await again.stop();
+    const last = await serve(oftenSnapshots, dir);
     expect((await last.rest.get("queues")).json).toMatchObject([{ name: "q", pending: ids.length - 1, completed: 1 }]);
-    expect(await last.server.signal("SIGTERM")).toBe(0);
+    await last.stop();
   },
 );
 
@@ -143,29 +119,31 @@ it.skipIf(!possible)(
   async () => {
     const dir = join(home, "v");
     const view = join(dir, "view");
-    mount(view, 1024);
-    const { server, rest } = await start(dir);
+    mountDisk(view, 1024);
+    const server = await serve(sizes, dir);
+    const { rest } = server;
     const ids: string[] = [];
     const search = (): ReturnType<Rest["post"]> => rest.post("jobs/search", { queue: "q", limit: 1 });
-    while ((await search()).status === 200) ids.push(...(await add(rest, 100, "x".repeat(1000))));
+    while (!server.lines.some((line) => line.includes("the read view cannot be written"))) {
+      ids.push(...(await add(rest, 100, "x".repeat(1000))));
+      await server.idle();
+    }
     const refused = await search();
     expect([refused.status, refused.json.code]).toEqual([503, "UNAVAILABLE"]);
-    await server.line(/the read view cannot be written/);
     ids.push(...(await add(rest, 100)));
     const { job_id, fence } = await rest.take("q");
     expect((await rest.post(`ack/${job_id}`, { fence })).status).toBe(200);
     expect((await rest.job(job_id)).state).toBe("completed");
-    grow(view, 64 * 1024);
-    await until(async () => (await search()).status === 200);
-    await until(async () => (await search()).json.total === ids.length);
-    expect(await server.signal("SIGTERM")).toBe(0);
+    resizeDisk(view, 64 * 1024);
+    await server.advance(60_000);
+    expect((await search()).json.total).toBe(ids.length);
+    await server.stop();
   },
 );
 
-const corvoPath = fileURLToPath(new URL("../../packages/cli/bin/corvo.mjs", import.meta.url));
 const corvo = (...args: string[]): Promise<{ code: number; err: string }> =>
   new Promise((resolve) =>
-    execFile(process.execPath, [corvoPath, ...args], (error, _out, err) =>
+    execFile(process.execPath, [...corvoArgs, ...args], (error, _out, err) =>
       resolve({ code: error ? Number(error.code) : 0, err }),
     ),
   );
@@ -173,11 +151,11 @@ const corvo = (...args: string[]): Promise<{ code: number; err: string }> =>
 it.skipIf(!possible)(
   "no room for a backup, or for what is restored: a sentence, nothing is left, and the server goes on",
   async () => {
-    const source = await start(join(home, "b"));
+    const source = await serve(withoutSearch, join(home, "b"));
     for (let i = 0; i < 20; i++) await add(source.rest, 20, "x".repeat(20_000));
     const small = join(home, "small");
-    mount(small, 1024);
-    const url = `http://127.0.0.1:${source.server.port}`;
+    mountDisk(small, 1024);
+    const url = source.url;
     expect(await corvo("backup", join(small, "one.backup"), "--server", url)).toMatchObject({
       code: 1,
       err: expect.stringMatching(/cannot be written: ENOSPC/),
@@ -193,15 +171,15 @@ it.skipIf(!possible)(
     // An empty server on disks with room for the backup, but not for the restored files, or not even for the backup.
     for (const sizeKiB of [80 * 1024, 72 * 1024]) {
       const dir = join(home, `into-${sizeKiB}`);
-      mount(dir, sizeKiB);
-      const target = await start(dir);
-      await until(async () => existsSync(join(dir, "snapshots", "archive", "reserve")));
-      const told = await corvo("restore", backup, "--yes", "--server", `http://127.0.0.1:${target.server.port}`);
+      mountDisk(dir, sizeKiB);
+      const target = await serve({ ...sizes, ...withoutSearch }, dir);
+      await until(async () => existsSync(join(dir, "snapshots", "archive", "reserve")), target);
+      const told = await corvo("restore", backup, "--yes", "--server", target.url);
       expect(told.code).not.toBe(0);
       expect(told.err).toMatch(/room|full/);
       expect(readdirSync(dir)).not.toContain(staging);
-      await until(async () => (await target.rest.post("enqueue", { queue: "q" })).status === 201);
-      expect(await target.server.signal("SIGTERM")).toBe(0);
+      await until(async () => (await target.rest.post("enqueue", { queue: "q" })).status === 201, target);
+      await target.stop();
     }
   },
 );

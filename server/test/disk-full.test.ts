@@ -1,28 +1,20 @@
-import { spawnSync } from "node:child_process";
-import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterAll, expect, it } from "vitest";
-import { type Clients, clients, temporaryDirectory } from "./harness.js";
+import { expect, it } from "vitest";
+import { type Clients, clients, serve, temporaryDirectory } from "./harness.js";
 import { type ServerProcess, startProcess } from "./process.js";
 import { Rest } from "./rest.js";
+import { canMountDisks, fillDisk, mountDisk } from "./small-disk.js";
 
-/** Room for the archive's reserve (64 MiB) and a few log segments. */
-const sizeMiB = 80;
+const possible = canMountDisks();
 const mountPoint = temporaryDirectory();
-const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", `size=${sizeMiB}m,mode=700`, "corvo-test", mountPoint]);
-const possible = mounted.status === 0;
-if (!possible)
-  console.warn(
-    `skipped: a small disk cannot be mounted here (${(mounted.error?.message ?? String(mounted.stderr)).trim()})`,
-  );
-let server: ServerProcess | undefined;
-afterAll(async () => {
-  if (server && !server.gone) await server.signal("SIGKILL");
-  if (possible) spawnSync("umount", ["--lazy", mountPoint]);
-});
+// There is room for the archive's reserve of 64 MiB and a few log segments.
+if (possible) mountDisk(mountPoint, 80 * 1024);
+const flags = { "log-segment-size": "64KiB", "archive-reserve": "64MiB", "shutdown-timeout": "2s" };
 
+let server: ServerProcess | undefined;
 const dir = join(mountPoint, "data");
 const filler = join(mountPoint, "filler");
 let rest: Rest;
@@ -31,26 +23,9 @@ let rpc: Clients;
 async function start(): Promise<void> {
   rest?.close();
   rpc?.close();
-  server = await startProcess(dir, {
-    "log-segment-size": "64KiB",
-    "archive-reserve": "64MiB",
-    "shutdown-timeout": "2s",
-  });
+  server = await startProcess(dir, flags);
   rest = new Rest(server.port);
   rpc = clients(server.url);
-}
-
-/** Fills the disk. */
-function fill(): void {
-  const block = Buffer.alloc(4096);
-  const file = openSync(filler, "w");
-  try {
-    for (;;) writeSync(file, block);
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code !== "ENOSPC") throw thrown;
-  } finally {
-    closeSync(file);
-  }
 }
 
 /** The server creates its reserve after the start. A full disk before that would find none. */
@@ -74,7 +49,7 @@ it.skipIf(!possible)(
     for (let i = 0; i < 8; i++) ids.push(await rest.add("full", { payload: i }));
     const leases = [await rest.take("full", 60), await rest.take("full", 60), await rest.take("full", 60)];
     expect(await health()).toEqual([200, "ok"]);
-    fill();
+    fillDisk(mountPoint);
     expect(await health()).toEqual([200, "disk_full"]);
 
     // New jobs are accepted until the log needs a segment for which there is no room.
@@ -156,7 +131,7 @@ it.skipIf(!possible)(
     await reserveMade();
     await rest.post("enqueue/batch", { jobs: Array.from({ length: 200 }, () => ({ queue: "end" })) });
     const { jobs } = (await rest.post("fetch/batch", { queues: ["end"], count: 200, timeout: 60 })).json;
-    fill();
+    fillDisk(mountPoint);
     const beats: Record<string, number> = {};
     let beat = 0;
     try {
@@ -174,11 +149,10 @@ it.skipIf(!possible)(
     expect(beat).toBeGreaterThan(2);
     expect(await server?.exit).toBe(1);
     expect(server?.lines.join("\n")).toMatch(/storage or consensus failure; exiting/);
-    console.log(`  ${beat} heartbeats of 30 KiB on the reserve, then it stopped`);
     rmSync(filler);
-    await start();
+    const again = await serve(flags, dir);
     for (const [id, last] of Object.entries(beats))
-      expect((await rest.job(id)).checkpoint.beat).toBeGreaterThanOrEqual(last);
-    expect(await server?.signal("SIGTERM")).toBe(0);
+      expect((await again.rest.job(id)).checkpoint.beat).toBeGreaterThanOrEqual(last);
+    await again.stop();
   },
 );

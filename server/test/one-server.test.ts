@@ -1,11 +1,13 @@
 import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { staging } from "../src/admin/restore.js";
 import { cleanUps } from "./clean-up.js";
-import { temporaryDirectory } from "./harness.js";
-import { corvo, ServerProcess, spawnServer, startProcess } from "./process.js";
+import { failedStart } from "./failed-start.js";
+import { serve, temporaryDirectory } from "./harness.js";
+import { corvoArgs, ServerProcess } from "./process.js";
+import { smallFilesEnv, withoutSearch } from "./small-files.js";
 
 /** A data directory belongs to one process at a time; dead processes do not count. */
 
@@ -13,22 +15,14 @@ const refused = /error: .*the data directory is in use by .*\nhint: {2}stop that
 
 /** A server whose parent runs `script`. `"$@"` is its command line. */
 async function startBelow(script: string, dir: string): Promise<ServerProcess> {
-  const args = [
-    "-c",
-    script,
-    "sh",
-    process.execPath,
-    corvo,
-    "server",
-    "--bind",
-    "127.0.0.1:0",
-    "--data-dir",
-    dir,
-    "--log-segment-size",
-    "1MiB",
-  ];
-  const server = new ServerProcess(spawn("bash", args, { stdio: ["ignore", "ignore", "pipe"], detached: true }), dir);
-  cleanUps.push(() => void spawnSync("kill", ["-KILL", "--", `-${server.child.pid}`])); // the group may have ended
+  const command = [process.execPath, ...corvoArgs, "server", "--bind", "127.0.0.1:0", "--data-dir", dir];
+  const child = spawn("sh", ["-c", script, "sh", ...command], {
+    stdio: ["ignore", "ignore", "pipe"],
+    detached: true,
+    env: { ...process.env, ...smallFilesEnv },
+  });
+  const server = new ServerProcess(child, dir);
+  cleanUps.push(() => void spawnSync("sh", ["-c", `kill -KILL -${child.pid}`])); // The group may have ended.
   await server.line(/corvo server ready/);
   return server;
 }
@@ -38,11 +32,12 @@ test("a server that was killed holds nothing, also while its parent has not reap
   const first = await startBelow('"$@" & echo "pid $!" >&2; exec sleep 600', dir);
   const [, pid] = await first.line(/^pid (\d+)$/);
   process.kill(Number(pid), "SIGKILL");
-  while (!/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, "latin1")))
+  // The main thread becomes a zombie before the other threads have ended and closed the files.
+  while (!/^State:\s+Z.*^Threads:\s+1$/ms.test(readFileSync(`/proc/${pid}/status`, "latin1")))
     await new Promise((resolve) => setTimeout(resolve, 5));
-  const second = await startProcess(dir);
+  const second = await serve(withoutSearch, dir);
   expect(existsSync(`/proc/${pid}`)).toBe(true);
-  expect(await second.signal("SIGTERM")).toBe(0);
+  await second.stop();
 });
 
 const mayUnshare = spawnSync("unshare", ["--pid", "--fork", "true"]).status === 0;
@@ -50,23 +45,22 @@ const mayUnshare = spawnSync("unshare", ["--pid", "--fork", "true"]).status === 
 test.skipIf(!mayUnshare)("a server in another container with the same volume is refused, on either side", async () => {
   const dir = temporaryDirectory();
   const inside = await startBelow('exec unshare --pid --fork --kill-child "$@"', dir);
-  const outside = spawnServer(dir);
-  expect(await outside.exit).toBe(1);
-  expect(outside.lines.join("\n")).toMatch(refused);
+  expect((await failedStart({}, dir)).message).toContain("the data directory is in use by");
   process.kill(-(inside.child.pid as number), "SIGKILL");
   await inside.exit;
-  const next = await startProcess(dir);
+  // The server dies a moment after `unshare`, which is the process that we can wait for.
+  const next = await vi.waitFor(() => serve(withoutSearch, dir), { timeout: 60_000 });
   await expect(startBelow('exec unshare --pid --fork --kill-child "$@"', dir)).rejects.toThrow(refused);
-  expect(await next.signal("SIGTERM")).toBe(0);
+  await next.stop();
 });
 
 test("the commands that change or read a data directory are refused while a server has it, and leave what it has staged", async () => {
   const dir = temporaryDirectory();
-  const server = await startProcess(dir);
+  const server = await serve(withoutSearch, dir);
   mkdirSync(join(dir, staging));
   writeFileSync(join(dir, staging, "archive"), "an upload that is under way");
   const run = (...args: string[]) => {
-    const { status, stderr } = spawnSync(process.execPath, [corvo, ...args], { encoding: "utf8" });
+    const { status, stderr } = spawnSync(process.execPath, [...corvoArgs, ...args], { encoding: "utf8" });
     return { status, stderr };
   };
   for (const args of [
@@ -77,8 +71,9 @@ test("the commands that change or read a data directory are refused while a serv
   ]) {
     const { status, stderr } = run(...args);
     expect([args[0], status]).not.toEqual([args[0], 0]);
-    expect(stderr).toMatch(/in use by process \d+/);
+    expect(stderr).toContain(`in use by process ${process.pid}`);
+    if (args[0] === "server") expect([status, stderr]).toEqual([1, expect.stringMatching(refused)]);
   }
   expect(readFileSync(join(dir, staging, "archive"), "utf8")).toBe("an upload that is under way");
-  expect(await server.signal("SIGTERM")).toBe(0);
+  await server.stop();
 });

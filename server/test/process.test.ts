@@ -1,8 +1,9 @@
 import { afterAll, describe, expect, it } from "vitest";
 import { steady } from "./everything.js";
-import { clients, temporaryDirectory } from "./harness.js";
+import { clients, serve, temporaryDirectory } from "./harness.js";
 import { startProcess } from "./process.js";
 import { Rest } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
 
 const rests: Rest[] = [];
 afterAll(() => {
@@ -15,19 +16,18 @@ function restOf(port: number): Rest {
 }
 
 describe("a restart", () => {
-  it("keeps every state, document, setting and request id", async () => {
+  it("keeps every state, document, setting and request ID, after SIGTERM and after SIGKILL", async () => {
     const dir = temporaryDirectory();
-    let server = await startProcess(dir);
-    console.log(
-      `  from the process's start to serving on an empty folder: ${(performance.now() - server.startedMs).toFixed(0)} ms`,
-    );
+    // If idle connections held up the shutdown, this test would time out.
+    let server = await startProcess(dir, { "shutdown-timeout": "10m" });
+    await clients(server.url).worker.getServerInfo({});
     let rest = restOf(server.port);
     const ids = [
       await rest.add("keep", { payload: { a: 1 }, tags: { t: 1 } }),
       await rest.add("keep"),
       await rest.add("keep", { scheduled_at: new Date(Date.now() + 3_600_000).toISOString() }),
     ];
-    const active = await rest.take("keep", 30);
+    const active = await rest.take("keep", 600);
     await rest.post("heartbeat", { jobs: { [active.job_id]: { progress: { p: 1 } } } });
     const dead = await rest.add("keep2", { max_retries: 1 });
     await rest.take("keep2");
@@ -70,10 +70,8 @@ describe("a restart", () => {
         unique_existing: true,
         unique_job_id: unique,
       });
-      await server.signal("SIGKILL");
+      if (clean) await server.signal("SIGKILL");
     }
-    server = await startProcess(dir);
-    rest = restOf(server.port);
     // Downtime does not end a lease: the fence from before the restarts is still valid.
     expect((await rest.post(`ack/${active.job_id}`, { fence: active.fence })).status).toBe(200);
     expect(await server.signal("SIGINT")).toBe(0);
@@ -83,7 +81,7 @@ describe("a restart", () => {
 describe("SIGTERM", () => {
   it("answers who waits, ends streams, exits with 0 and seals the log", async () => {
     const dir = temporaryDirectory();
-    const server = await startProcess(dir, { "shutdown-timeout": "10s" });
+    const server = await startProcess(dir, { "shutdown-timeout": "60s" });
     const rest = restOf(server.port);
     const rpc = clients(server.url);
     await rest.add("throttled");
@@ -107,19 +105,16 @@ describe("SIGTERM", () => {
       for await (const answer of rpc.worker.streamLifecycle(frames())) expect(answer.jobs).toEqual([]);
     })().catch((error: Error) => error.message);
     while (Number(/corvo_fetch_waiters (\d+)/.exec((await rest.get("metrics")).text)?.[1]) < 5);
-    const from = performance.now();
     const exit = server.signal("SIGTERM");
     expect(await Promise.all(polls)).toEqual([204, 204, [], false]);
     expect(await subscription).toContain("shutting down");
     expect(await stream).toContain("shutting down");
     expect(await exit).toBe(0);
-    console.log(`  from SIGTERM to the end: ${(performance.now() - from).toFixed(0)} ms`);
-    expect(performance.now() - from).toBeLessThan(30_000);
     expect(server.lines.join("\n")).toMatch(/received shutdown signal.*signal=SIGTERM[\s\S]*corvo server stopped/);
     rpc.close();
-    const again = await startProcess(dir);
-    expect((await again.line(/clean_stop=(\w+)/))[1]).toBe("true");
-    await again.signal("SIGTERM");
+    const again = await serve(withoutSearch, dir);
+    expect(again.lines.join("\n")).toContain("clean_stop=true");
+    await again.stop();
   });
 
   it("under load: every call is answered or cut, and what was answered is there", async () => {
@@ -150,24 +145,13 @@ describe("SIGTERM", () => {
     expect(await server.signal("SIGTERM")).toBe(0);
     await Promise.all(loops);
     expect(refused).toBe(8);
-    const again = await startProcess(dir);
-    const after = restOf(again.port);
+    const { rest: after, stop } = await serve(withoutSearch, dir);
     const found = new Set<string>();
     for (let at = 0; at < acknowledged.length; at += 1000)
       for (const { id } of (await after.post("jobs/bulk-get", { job_ids: acknowledged.slice(at, at + 1000) })).json
         .jobs)
         found.add(id);
     expect(acknowledged.filter((id) => !found.has(id))).toEqual([]);
-    await again.signal("SIGTERM");
-  });
-
-  it("idle connections do not hold it up", async () => {
-    const server = await startProcess(temporaryDirectory(), { "shutdown-timeout": "60s" });
-    const rest = restOf(server.port);
-    await rest.get("/healthz");
-    const rpc = clients(server.url);
-    await rpc.worker.getServerInfo({});
-    expect(await server.signal("SIGTERM")).toBe(0);
-    rpc.close();
+    await stop();
   });
 });

@@ -1,10 +1,20 @@
 import { gunzipSync } from "node:zlib";
 import { Profile } from "pprof-format";
-import { expect, it } from "vitest";
-import { serve, type TestServer } from "./harness.js";
+import { beforeAll, expect, it } from "vitest";
+import { cleanUps } from "./clean-up.js";
+import { temporaryDirectory } from "./harness.js";
+import { startProcess } from "./process.js";
+import { Rest } from "./rest.js";
+
+// A profile measures a whole process for some real time, so the server gets a process of its own.
+let server: { url: string; rest: Rest };
+beforeAll(async () => {
+  const { url, port } = await startProcess(temporaryDirectory());
+  server = { url, rest: new Rest(port) };
+  cleanUps.push(() => server.rest.close());
+});
 
 it("profiles: one at a time, bounded, of all kinds", async () => {
-  const server = await serve();
   const [first, second] = await Promise.all([
     server.rest.get("debug/profile?seconds=1"),
     new Promise<void>((resolve) => setImmediate(resolve)).then(() => server.rest.get("/debug/pprof/heap?seconds=1")),
@@ -18,14 +28,10 @@ it("profiles: one at a time, bounded, of all kinds", async () => {
   });
   expect((await server.rest.get("debug/profile?kind=all")).status).toBe(400);
   expect((await server.rest.post("debug/profile")).status).toBe(405);
-  await server.stop();
 });
 
 /** The values that `go tool pprof` reads: the unit of the last value, and its sum per innermost function. */
-async function pprof(
-  server: TestServer,
-  path: string,
-): Promise<{ type: string; unit: string; byFunction: Map<string, number> }> {
+async function pprof(path: string): Promise<{ type: string; unit: string; byFunction: Map<string, number> }> {
   const answer = await fetch(`${server.url}/debug/pprof/${path}`);
   expect([path, answer.status, answer.headers.get("content-type")]).toEqual([path, 200, "application/octet-stream"]);
   const profile = Profile.decode(gunzipSync(Buffer.from(await answer.arrayBuffer())));
@@ -45,28 +51,26 @@ async function pprof(
 }
 
 it("/debug/pprof answers in the format of go tool pprof", async () => {
-  const server = await serve();
   let over = false;
   const load = (async () => {
     while (!over) await server.rest.add("busy");
   })();
-  const cpu = await pprof(server, "profile?seconds=1");
+  const cpu = await pprof("profile?seconds=1");
   over = true;
   await load;
   expect([cpu.type, cpu.unit]).toEqual(["cpu", "nanoseconds"]);
   expect(cpu.byFunction.size).toBeGreaterThan(5);
   expect(cpu.byFunction.has("(idle)")).toBe(false);
-  const heap = await pprof(server, "heap?seconds=1");
+  const heap = await pprof("heap?seconds=1");
   expect([heap.type, heap.unit]).toEqual(["inuse_space", "bytes"]);
   expect([...heap.byFunction.values()].reduce((a, b) => a + b)).toBeGreaterThan(10_000_000);
-  expect((await pprof(server, "goroutine")).byFunction.get("TCPServerWrap")).toBeGreaterThan(0);
-  expect(await pprof(server, "block")).toMatchObject({ type: "delay", unit: "nanoseconds" });
-  expect(await pprof(server, "mutex")).toMatchObject({ type: "delay", unit: "nanoseconds" });
+  expect((await pprof("goroutine")).byFunction.get("TCPServerWrap")).toBeGreaterThan(0);
+  expect(await pprof("block")).toMatchObject({ type: "delay", unit: "nanoseconds" });
+  expect(await pprof("mutex")).toMatchObject({ type: "delay", unit: "nanoseconds" });
   for (const name of ["goroutine", "block", "mutex"]) {
     const { headers, text } = await server.rest.get(`/debug/pprof/${name}?debug=2`);
     expect(headers["content-type"]).toBe("text/plain; charset=utf-8");
     expect(text).toMatch(new RegExp(`^${name} profile`));
   }
   expect((await server.rest.get("/debug/pprof/profile?seconds=61")).status).toBe(400);
-  await server.stop();
 });

@@ -5,11 +5,12 @@ import { afterEach, expect, it, vi } from "vitest";
 import { IncomingBackup } from "../src/admin/restore.js";
 import { restoreDirectory } from "../src/index.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
 async function withBackup(): Promise<TestServer & { backup: string }> {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   await server.rest.add("q");
   return { ...server, backup: (await server.rest.get("admin/backup")).text };
 }
@@ -29,7 +30,7 @@ it("each restore of a backup continues above the fences of the earlier ones, onl
   for (const shards of [1, 2]) {
     const dir = temporaryDirectory();
     await restoreDirectory(file, dir, { shards });
-    const offline = await serve({ "raft-shards": String(shards) }, dir);
+    const offline = await serve({ "raft-shards": String(shards), ...withoutSearch }, dir);
     const { job_id, fence } = await offline.rest.take("q", 60);
     expect((await offline.rest.post(`ack/${job_id}`, { fence: fences.at(-1) })).status).not.toBe(200);
     expect((await offline.rest.post(`ack/${job_id}`, { fence })).status).toBe(200);
@@ -45,7 +46,7 @@ it("an online restore continues above the server's fences even if they are ahead
   const [file, dir] = [join(temporaryDirectory(), "backup"), temporaryDirectory()];
   writeFileSync(file, first.backup);
   await restoreDirectory(file, dir, { fenceFloor: 2 ** 52 });
-  const server = await serve({}, dir);
+  const server = await serve(withoutSearch, dir);
   const before = await fenceOf(server);
   await server.rest.post("admin/restore", first.backup);
   expect(await fenceOf(server)).toBeGreaterThan(before);

@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { headerFields } from "../../packages/engine/src/snapshot/format.js";
 import { RestoreWarnings, restoreDirectory } from "../src/index.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const password = "a-password-of-the-admin";
 
@@ -37,7 +38,7 @@ it("a restore names the keys that become valid again", async () => {
 });
 
 it("a restore says that it turns authentication off", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   onTestFinished(() => server.stop());
   const archive = await archiveOf(server);
   const dryRun = async (headers = {}) => (await server.rest.post("admin/restore?validate_only", archive, headers)).json;
@@ -61,7 +62,7 @@ it("an upload ends when its key is revoked, and another restore can begin", asyn
   await call("DELETE", "auth/keys", { key_hash });
   upload.write(archive.subarray(100, 200));
   const dryRun = async () => (await call("POST", "admin/restore?validate_only", archive)).status;
-  await expect.poll(dryRun, { timeout: 30_000 }).toBe(200); // an idle upload ends after 60 s
+  await expect.poll(dryRun).toBe(200); // The clock stands still, so the upload cannot have ended for being idle.
 });
 
 /** The same backup with right checksums, and 0 in one field of its state. */
@@ -83,7 +84,7 @@ async function withZero(archive: Buffer, field: (typeof headerFields)[number]): 
 }
 
 it("a backup that fails a check of its state is restored only without a server, and only on request", async () => {
-  const source = await serve();
+  const source = await serve(withoutSearch);
   const id = await source.rest.add("q");
   await source.rest.take("q", 3600);
   const archive = await archiveOf(source);
@@ -105,7 +106,7 @@ it("a backup that fails a check of its state is restored only without a server, 
   const warnings = new RestoreWarnings(true);
   await restoreDirectory(file, dir, { warnings });
   expect(warnings.sentences()).toEqual([expect.stringContaining("is newer than the state")]);
-  const restored = await serve({}, dir);
+  const restored = await serve(withoutSearch, dir);
   expect((await restored.rest.job(id)).queue).toBe("q");
   await restored.stop();
 });

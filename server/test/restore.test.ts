@@ -11,6 +11,7 @@ import { cleanUps } from "./clean-up.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, temporaryDirectory } from "./harness.js";
 import { startProcess } from "./process.js";
+import { withoutSearch } from "./small-files.js";
 
 const flags = { "admin-password": "the password of these tests", "shutdown-timeout": "2s" };
 
@@ -34,17 +35,18 @@ it("the runbook's two lines bring back exactly what was saved, on the same serve
   });
   expect(await readEverything(rest, jobs)).toEqual(saved);
 
-  const fresh = await startProcess(temporaryDirectory(), flags);
+  const fresh = await serve(flags);
   const there = new AdminRest(fresh.port, flags["admin-password"]);
   expect((await there.post("admin/restore", backup.text, octets)).status).toBe(200);
   expect(await readEverything(there, jobs)).toEqual(saved);
   expect((await there.get("queues", { "x-api-key": apiKey })).status).toBe(200);
   for (const one of [rest, there]) one.close();
-  for (const one of [server, fresh]) expect(await one.signal("SIGTERM")).toBe(0);
+  await fresh.stop();
+  expect(await server.signal("SIGTERM")).toBe(0);
 });
 
 it("workers go on over a restore, and what they held before it is refused", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const { rest } = server;
   for (let i = 0; i < 50; i++) await rest.add("busy", { payload: i });
   const before = await rest.take("busy", 600);
@@ -89,7 +91,7 @@ it("a restore that begins while the server restarts leaves the restored data alo
 });
 
 it("files that are cut or damaged anywhere change nothing, and the answer says why", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const id = await server.rest.add("kept");
   const whole = Buffer.from((await server.rest.get("admin/backup")).text);
   const archiveEnd = whole.indexOf("]");
@@ -119,7 +121,7 @@ it("files that are cut or damaged anywhere change nothing, and the answer says w
 });
 
 it("the command line verifies and restores the file that curl wrote", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const id = await server.rest.add("mail", { payload: { a: 1 } });
   const file = join(server.dir, "..", `${id}.tar.gz`);
   const dir = temporaryDirectory();
@@ -128,13 +130,13 @@ it("the command line verifies and restores the file that curl wrote", async () =
   expect(await examineBackupFile(file)).toMatchObject({ liveJobs: 1 });
   expect(await restoreDirectory(file, join(dir, "data"))).toMatchObject({ liveJobs: 1 });
   expect(readdirSync(dir)).toEqual(["data"]);
-  const restored = await serve({}, join(dir, "data"));
+  const restored = await serve(withoutSearch, join(dir, "data"));
   expect(await restored.rest.job(id)).toEqual(await server.rest.job(id));
   for (const one of [server, restored]) await one.stop();
 });
 
 it("the command line restores into a directory that exists without replacing it, as a mount point needs", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const id = await server.rest.add("mail");
   const [file, bad] = ["good", "bad"].map((name) => join(temporaryDirectory(), name));
   writeFileSync(file, (await server.rest.get("admin/backup")).text);
@@ -163,7 +165,7 @@ it("the command line restores into a directory that exists without replacing it,
 });
 
 it("a node that starts with copied snapshots has everything that they hold", async () => {
-  const server = await startProcess(temporaryDirectory(), flags);
+  const server = await serve(flags);
   const rest = new AdminRest(server.port, flags["admin-password"]);
   const { jobs } = await fillEverything(rest);
   const saved = await readEverything(rest, jobs);
@@ -173,18 +175,18 @@ it("a node that starts with copied snapshots has everything that they hold", asy
   await rest.add("later");
 
   for (let start = 0; start < 2; start++) {
-    const started = await startProcess(copy, flags);
+    const started = await serve(flags, copy);
     const there = new AdminRest(started.port, flags["admin-password"]);
     expect(await readEverything(there, jobs)).toEqual(saved);
     there.close();
-    expect(await started.signal("SIGTERM")).toBe(0);
+    await started.stop();
   }
   rest.close();
-  expect(await server.signal("SIGTERM")).toBe(0);
+  await server.stop();
 });
 
 it("snapshots that were copied without the finished jobs give the live ones, and say so", async () => {
-  const server = await serve();
+  const server = await serve(withoutSearch);
   const ids = [await server.rest.add("mail"), await server.rest.add("mail")];
   const done = await server.rest.take("mail");
   await server.rest.post(`ack/${done.job_id}`, { fence: done.fence });
@@ -193,7 +195,7 @@ it("snapshots that were copied without the finished jobs give the live ones, and
   mkdirSync(join(copy, "snapshots"));
   for (const name of readdirSync(join(server.dir, "snapshots")).filter((each) => each.endsWith(".snap")))
     cpSync(join(server.dir, "snapshots", name), join(copy, "snapshots", name));
-  const started = await serve({}, copy);
+  const started = await serve(withoutSearch, copy);
   expect(started.lines.join("\n")).toContain("finished jobs are missing: snapshots/archive was not copied");
   expect((await started.rest.get(`jobs/${done.job_id}`)).status).toBe(404);
   const next = await started.rest.take("mail");
@@ -201,18 +203,19 @@ it("snapshots that were copied without the finished jobs give the live ones, and
   await started.rest.post(`ack/${next.job_id}`, { fence: next.fence });
   expect((await started.rest.get("queues")).json).toMatchObject([{ name: "mail", pending: 0, completed: 1 }]);
   await started.stop();
-  const again = await serve({}, copy);
+  const again = await serve(withoutSearch, copy);
   expect((await again.rest.job(next.job_id)).state).toBe("completed");
   for (const one of [again, server]) await one.stop();
 });
 
 it("a backup of a later engine level is refused as unsupported, not as damaged", async () => {
-  const later = await serve({}, undefined, { levels: { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 } });
-  await expect
-    .poll(async () => (await later.rest.get("cluster/status")).json.engine_level, { timeout: 10_000 })
-    .toBe(engineLevel + 1);
+  const later = await serve(withoutSearch, undefined, {
+    levels: { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 },
+  });
+  await later.advance(10_000);
+  expect((await later.rest.get("cluster/status")).json.engine_level).toBe(engineLevel + 1);
   const backup = await later.rest.get("admin/backup");
-  const { rest } = await serve();
+  const { rest } = await serve(withoutSearch);
   const { json } = await rest.post("admin/restore", backup.text, { "content-type": "application/octet-stream" });
   expect(json).toMatchObject({ code: "UNSUPPORTED", error: expect.stringContaining("this program is too old") });
 });

@@ -1,34 +1,47 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { afterAll, describe, expect, it, test } from "vitest";
+import { describe, expect, it, test } from "vitest";
 import { startFailure } from "../src/startup/start-failure.js";
-import { temporaryDirectory } from "./harness.js";
+import { failedStart } from "./failed-start.js";
+import { serve, temporaryDirectory } from "./harness.js";
 import { spawnServer, startProcess } from "./process.js";
-import { Rest } from "./rest.js";
-
-const rests: Rest[] = [];
-afterAll(() => {
-  for (const rest of rests) rest.close();
-});
-function restOf(port: number): Rest {
-  const rest = new Rest(port);
-  rests.push(rest);
-  return rest;
-}
+import { withoutSearch } from "./small-files.js";
 
 test.each([
   ["127.0.0.1:0", /bind=127\.0\.0\.1:(\d+) url=http:\/\/127\.0\.0\.1:\1$/],
   ["0.0.0.0:0", /bind=0\.0\.0\.0:(\d+) url=http:\/\/localhost:\1$/],
   [":0", /bind=(?:\[::\]|0\.0\.0\.0):(\d+) url=http:\/\/localhost:\1$/],
 ])("a first start at %s says where it listens, and nothing that alarms", async (bind, ready) => {
-  const server = spawnServer(temporaryDirectory(), { bind });
-  const [, port] = await server.line(new RegExp(`corvo server ready.* ${ready.source}`));
-  expect((await restOf(Number(port)).get("/healthz")).status).toBe(200);
+  const server = await serve({ bind, ...withoutSearch });
+  expect(server.lines.find((line) => line.includes("corvo server ready"))).toMatch(ready);
+  expect((await server.rest.get("/healthz")).status).toBe(200);
   const lines = server.lines.join("\n");
   expect(lines).not.toContain("clean_stop");
-  expect(lines).toContain('meaning="a new server, nothing to recover"');
-  await server.signal("SIGTERM");
+  expect(lines).toContain("meaning=a new server, nothing to recover");
+  await server.stop();
+});
+
+test("settings come from the environment and from a file", async () => {
+  const dir = temporaryDirectory();
+  writeFileSync(join(dir, "corvo.yaml"), "docs-enabled: false\nnode-id: from-file\n");
+  const env = { CORVO_CONFIG: join(dir, "corvo.yaml"), CORVO_NODE_ID: "from-env" };
+  const server = await startProcess(join(dir, "data"), {}, env);
+  expect(await (await fetch(`${server.url}/api/v1/cluster/status`)).json()).toMatchObject({ node_id: "from-env" });
+  expect((await fetch(`${server.url}/docs`)).status).toBe(404);
+  await server.signal("SIGKILL");
+});
+
+test("other users cannot read the data, even where an older version let them", async () => {
+  const data = join(temporaryDirectory(), "data");
+  mkdirSync(data, { mode: 0o750 });
+  mkdirSync(join(data, "view"), { mode: 0o755 });
+  const server = await serve({}, data);
+  await server.idle();
+  for (const name of readdirSync(data, { withFileTypes: true })) {
+    if (name.isDirectory()) expect([name.name, statSync(join(data, name.name)).mode & 0o007]).toEqual([name.name, 0]);
+  }
+  await server.stop();
 });
 
 describe("a start that fails says why and ends", () => {
@@ -40,31 +53,6 @@ describe("a start that fails says why and ends", () => {
       expect.stringMatching(/^error: --log-level: /),
       "hint:  corvo server --help",
     ]);
-  });
-
-  it("settings come from the environment too", async () => {
-    const dir = temporaryDirectory();
-    writeFileSync(join(dir, "corvo.yaml"), "docs-enabled: false\nnode-id: from-file\n");
-    const server = await startProcess(
-      join(dir, "data"),
-      {},
-      { CORVO_CONFIG: join(dir, "corvo.yaml"), CORVO_NODE_ID: "from-env" },
-    );
-    const rest = restOf(server.port);
-    expect((await rest.get("cluster/status")).json.node_id).toBe("from-env");
-    expect((await rest.get("/docs")).status).toBe(404);
-    await server.signal("SIGTERM");
-  });
-
-  it("what is on disk is not everybody's to read, also where an older version let everybody in", async () => {
-    const data = join(temporaryDirectory(), "data");
-    mkdirSync(data, { mode: 0o750 });
-    mkdirSync(join(data, "view"), { mode: 0o755 });
-    const server = await startProcess(data);
-    for (const name of readdirSync(data, { withFileTypes: true })) {
-      if (name.isDirectory()) expect([name.name, statSync(join(data, name.name)).mode & 0o007]).toEqual([name.name, 0]);
-    }
-    await server.signal("SIGTERM");
   });
 
   it("a port that is taken", async () => {
@@ -81,70 +69,54 @@ describe("a start that fails says why and ends", () => {
     other.close();
   });
 
-  it("a data directory that another server holds", async () => {
-    const dir = temporaryDirectory();
-    const first = await startProcess(dir);
-    const second = spawnServer(dir);
-    expect(await second.exit).toBe(1);
-    expect(second.lines.join("\n")).toMatch(new RegExp(`error: .*${first.child.pid}.*\nhint:  stop that server`));
-    expect((await restOf(first.port).get("/healthz")).status).toBe(200);
-    await first.signal("SIGTERM");
-  });
-
   it("a data directory that is a file, or damaged", async () => {
     const dir = temporaryDirectory();
     writeFileSync(join(dir, "file"), "x");
-    const onFile = spawnServer(join(dir, "file"));
-    expect(await onFile.exit).toBe(1);
-    expect(onFile.lines.join("\n")).toMatch(
-      /error: .* cannot be created because a file has this name .*\nhint: {2}use another directory with --data-dir/,
-    );
+    expect(await failedStart({}, join(dir, "file"))).toEqual({
+      message: expect.stringContaining("cannot be created because a file has this name"),
+      hint: "use another directory with --data-dir",
+    });
     const data = join(dir, "data");
-    await (await startProcess(data)).signal("SIGTERM");
+    await (await serve(withoutSearch, data)).stop();
     writeFileSync(join(data, "identity"), "not an identity");
-    const damaged = spawnServer(data);
-    expect(await damaged.exit).toBe(1);
-    expect(damaged.lines.join("\n")).toMatch(/error: .*identity.*\nhint: {2}copy .*corvo verify/);
+    expect(await failedStart({}, data)).toEqual({
+      message: expect.stringContaining("identity"),
+      hint: expect.stringMatching(/^copy .*corvo verify/),
+    });
   });
 
   it("data of a newer format", async () => {
     const dir = temporaryDirectory();
-    await (await startProcess(dir)).signal("SIGTERM");
+    await (await serve(withoutSearch, dir)).stop();
     const { checksum } = await import("../../packages/storage/src/checksum.js");
     const [line] = readFileSync(join(dir, "identity"), "utf8").split("\n");
     const newer = `${line.replace('"format":1', '"format":2')}\n`;
     writeFileSync(join(dir, "identity"), `${newer}${checksum(Buffer.from(newer)).toString(16).padStart(8, "0")}\n`);
-    const server = spawnServer(dir);
-    expect(await server.exit).toBe(1);
-    expect(server.lines.join("\n")).toMatch(
-      /error: identity: its format is 2; this program reads format 1\nhint: {2}it was written by a newer version/,
-    );
+    expect(await failedStart({}, dir)).toEqual({
+      message: "identity: its format is 2; this program reads format 1",
+      hint: expect.stringMatching(/^it was written by a newer version/),
+    });
   });
 
-  it("a log that ends before its snapshot: what came after it is lost, and that is said", {
-    timeout: 60_000,
-  }, async () => {
+  it("a log that ends before its snapshot", async () => {
+    const first = await serve(withoutSearch);
+    for (let i = 0; i < 100; i++) await first.rest.add("long");
+    await first.rest.get("admin/backup?format=archive"); // A backup writes a snapshot.
+    // A copy of a running server's files is what a crash would leave.
     const dir = temporaryDirectory();
-    const first = await startProcess(dir);
-    const rest = restOf(first.port);
-    for (let i = 0; i < 100; i++) await rest.add("long");
-    await rest.get("admin/backup?format=archive"); // a backup is created from a snapshot
-    first.child.kill("SIGKILL");
-    await first.exit;
-    const [segment] = readdirSync(join(dir, "log")).sort();
-    const path = join(dir, "log", segment);
-    expect(statSync(path).size).toBeGreaterThan(8192);
-    truncateSync(path, 8192);
-    expect(readdirSync(join(dir, "snapshots")).filter((name) => name !== "archive")).toHaveLength(1);
-    const again = spawnServer(dir);
-    expect(await again.exit).toBe(1);
-    expect(again.lines.join("\n")).toMatch(
-      /error: log: it ends at index \d+, but a snapshot contains entries up to \d+: .*\nhint: {2}restore a backup, or continue without/,
-    );
-    const lossy = await startProcess(dir, { durable: "false" });
+    for (const name of ["identity", "hard-state", "snapshots", join("log", "0000000001.seg")])
+      cpSync(join(first.dir, name), join(dir, name), { recursive: true, filter: (path) => !path.includes("reserve") });
+    await first.stop();
+    const segment = join(dir, "log", "0000000001.seg");
+    writeFileSync(segment, readFileSync(segment).fill(0, 8192));
+    expect(await failedStart({}, dir)).toEqual({
+      message: expect.stringMatching(/^log: it ends at index \d+, but a snapshot contains entries up to \d+: /),
+      hint: expect.stringMatching(/^restore a backup, or continue without/),
+    });
+    const lossy = await serve({ durable: "false" }, dir);
     expect(lossy.lines.join("\n")).toContain("the end of the log is missing; continuing from the snapshot");
-    expect((await restOf(lossy.port).get("queues")).json).toMatchObject([{ name: "long" }]);
-    expect(await lossy.signal("SIGTERM")).toBe(0);
+    expect((await lossy.rest.get("queues")).json).toMatchObject([{ name: "long" }]);
+    await lossy.stop();
   });
 });
 

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { constants, getPriority } from "node:os";
 import { expect, it } from "vitest";
 import { temporaryDirectory } from "./harness.js";
-import { corvo, ServerProcess } from "./process.js";
+import { corvoArgs, ServerProcess } from "./process.js";
 import { smallFiles } from "./small-files.js";
 
 // Only root may raise a priority. For other users, a thread that tried it would end.
@@ -11,7 +11,7 @@ it.runIf(process.platform === "linux")("no thread of a server under `nice` raise
   const dir = temporaryDirectory();
   const settings = { bind: "127.0.0.1:0", "data-dir": dir, "otel-endpoint": "127.0.0.1:1", ...smallFiles };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
-  const child = spawn("nice", ["-n", "11", process.execPath, corvo, "server", ...flags]);
+  const child = spawn("nice", ["-n", "11", process.execPath, ...corvoArgs, "server", ...flags]);
   const server = new ServerProcess(child, dir);
   const [, url] = await server.line(/corvo server ready.* url=(\S+)/);
   const headers = { "content-type": "application/json" };
