@@ -1,43 +1,18 @@
 import { execFile } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { afterAll, expect, vi } from "vitest";
-import { type ServerProcess, spawnServer, startProcess } from "../../../server/test/process.js";
+import { expect } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
+import { corvoArgs, type ServerProcess, spawnServer } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
-
-const corvoPath = fileURLToPath(new URL("../../../packages/cli/bin/corvo.mjs", import.meta.url));
-// Each test starts a dozen processes.
-vi.setConfig({ testTimeout: 900_000, hookTimeout: 300_000 });
-const made: string[] = [];
-afterAll(() => {
-  for (const dir of made) rmSync(dir, { recursive: true, force: true });
-});
-
-export function temporaryFolder(): string {
-  const dir = mkdtempSync(join(tmpdir(), "corvo-aimed-"));
-  made.push(dir);
-  return dir;
-}
 
 export type Flags = Record<string, string>;
 
-/** A running server with a REST client. */
-export interface Living {
-  server: ServerProcess;
-  rest: Rest;
-}
-
-/** Starts the server, executes `run`, stops it. */
-export async function living<T>(dir: string, flags: Flags, run: (living: Living) => Promise<T>): Promise<T> {
-  const server = await startProcess(dir, flags);
-  const rest = new Rest(server.port);
+/** Serves the directory in this process, which is much cheaper than starting another one, while `run` executes. */
+export async function living<T>(dir: string, flags: Flags, run: (server: TestServer) => Promise<T>): Promise<T> {
+  const server = await serveInRealTime(flags, dir);
   try {
-    return await run({ server, rest });
+    return await run(server);
   } finally {
-    rest.close();
-    expect(await server.signal("SIGTERM")).toBe(0);
+    await server.stop();
   }
 }
 
@@ -50,7 +25,7 @@ export async function killedAt(
   hit: number,
   dir: string,
   flags: Flags,
-  run: (living: Living) => Promise<unknown>,
+  run: (living: { server: ServerProcess; rest: Rest }) => Promise<unknown>,
 ): Promise<void> {
   const server = spawnServer(dir, flags, { CORVO_FAILPOINT: `${place}:${hit}` });
   const serves = await server.line(/corvo server ready.* bind=\S+:(\d+)/).catch(() => undefined);
@@ -73,7 +48,7 @@ export function corvo(
   env: Record<string, string> = {},
 ): Promise<{ code: number | string; out: string; err: string }> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [corvoPath, ...args], { env: { ...process.env, ...env } }, (error, out, err) =>
+    execFile(process.execPath, [...corvoArgs, ...args], { env: { ...process.env, ...env } }, (error, out, err) =>
       resolve({ code: error ? (error.signal ?? error.code ?? 1) : 0, out, err }),
     );
   });

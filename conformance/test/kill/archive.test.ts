@@ -2,8 +2,10 @@ import { readdirSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
-import { add, killedAt, living, statesOf, temporaryFolder, verified } from "./aimed.js";
+import { scaled } from "../../../tools/scale.js";
+import { add, killedAt, living, statesOf, verified } from "./aimed.js";
 
 /**
  * The shortest possible retention: finished jobs are deleted after one second, with their segment, even if that is
@@ -56,11 +58,11 @@ async function gone(rest: Rest, ids: readonly string[]): Promise<void> {
 }
 
 test("retention that dies while it drops what is written just now: jobs that wait are there, finished ones are whole or gone", async () => {
-  const dir = temporaryFolder();
+  const dir = temporaryDirectory();
   const waiting = await living(dir, long, ({ rest }) => add(rest, "waits", 40));
   const finished: string[] = [];
   for (const place of ["archive-drop-before", "archive-drop-after"]) {
-    for (const hit of [1, 2]) {
+    for (const hit of scaled([1], [1, 2])) {
       // It continues to write to the archive and dies there again. A segment is deleted when its latest job is old
       // enough, so each round waits for that: a continuous writer would keep its segment until it is full.
       await killedAt(place, hit, dir, short, async ({ rest, server }) => {

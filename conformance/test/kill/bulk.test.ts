@@ -1,10 +1,14 @@
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
-import { add, counts, killedAt, living, temporaryFolder, verified } from "./aimed.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { scaled } from "../../../tools/scale.js";
+import { add, counts, killedAt, living, verified } from "./aimed.js";
 
 /** Four and a half blocks: the last one is not full. */
 const jobs = 2250;
-const flags = { "snapshot-threshold": "20", "snapshot-log-min": "64KiB", "log-segment-size": "64KiB" };
+const withSearch = { "snapshot-threshold": "20", "snapshot-log-min": "64KiB", "log-segment-size": "64KiB" };
+const flags = { ...withSearch, ...withoutSearch };
 
 async function ended(rest: Rest, id: string) {
   for (;;) {
@@ -38,13 +42,18 @@ const deaths: [place: string, hit: number][] = [
   ["bulk-begin-after", 1],
   ["bulk-block-before", 1],
   ["bulk-block-after", 2],
-  ["bulk-block-before", 2],
-  ["bulk-block-after", 2], // the last block
+  ...scaled<[string, number][]>(
+    [],
+    [
+      ["bulk-block-before", 2],
+      ["bulk-block-after", 2],
+    ],
+  ), // The last block.
 ];
 
 /** Crashes repeatedly while the operation runs. Returns its final state. */
-async function through(dir: string, request: object) {
-  for (const [place, hit] of deaths)
+async function through(dir: string, request: object, crashes = deaths) {
+  for (const [place, hit] of crashes)
     await killedAt(place, hit, dir, flags, ({ rest }) => rest.post("jobs/bulk", request));
   // The client repeats the request with the same request ID and gets the same operation.
   return await living(dir, flags, async ({ rest }) => {
@@ -55,7 +64,7 @@ async function through(dir: string, request: object) {
 }
 
 test("an operation in the background goes on where its process died, wherever that was, and counts each job once", async () => {
-  const dir = temporaryFolder();
+  const dir = temporaryDirectory();
   const ids = await living(dir, flags, async ({ rest }) => {
     const all = await add(rest, "q", jobs);
     for (const id of all.slice(0, 10)) await rest.post(`jobs/${id}/cancel`);
@@ -72,7 +81,8 @@ test("an operation in the background goes on where its process died, wherever th
   });
 
   // The other direction: all of them run again, from the archive.
-  const retried = await through(dir, { action: "retry", job_ids: ids, async: true, request_id: "retry-all" });
+  const retryAll = { action: "retry", job_ids: ids, async: true, request_id: "retry-all" };
+  const retried = await through(dir, retryAll, scaled([], deaths));
   expect(retried).toMatchObject({
     status: "completed",
     total: jobs,
@@ -96,10 +106,11 @@ test("an operation in the background goes on where its process died, wherever th
 });
 
 test("a preview dies with its process, and nothing has happened; an operation that was cancelled stays so", async () => {
-  const dir = temporaryFolder();
+  const dir = temporaryDirectory();
   const ids = await living(dir, flags, ({ rest }) => add(rest, "q", jobs));
   let token = "";
-  await killedAt("bulk-begin-before", 1, dir, flags, async ({ rest }) => {
+  await killedAt("bulk-begin-before", 1, dir, withSearch, async ({ rest }) => {
+    while ((await rest.post("jobs/search", { queue: "q", limit: 1 })).json.total !== jobs); // The index is being built.
     ({ token } = (await rest.post("jobs/bulk/preview", { action: "cancel", filter: { queue: "q" } })).json);
     await rest.post("jobs/bulk", { action: "cancel", token, async: true });
   });

@@ -3,13 +3,15 @@ import { once } from "node:events";
 import { cpSync, createReadStream, existsSync, readdirSync, readFileSync, statSync, watch } from "node:fs";
 import { createServer, request } from "node:http";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { beforeAll, expect, test } from "vitest";
-import { add, corvo, counts, killedAt, living, temporaryFolder, verified } from "./aimed.js";
+import { temporaryDirectory } from "../../../server/test/harness.js";
+import { corvoArgs } from "../../../server/test/process.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { scaled } from "../../../tools/scale.js";
+import { add, corvo, counts, killedAt, living, verified } from "./aimed.js";
 
-const flags = { "log-segment-size": "1MiB" };
-const corvoPath = fileURLToPath(new URL("../../../packages/cli/bin/corvo.mjs", import.meta.url));
-const home = temporaryFolder();
+const flags = withoutSearch;
+const home = temporaryDirectory();
 const backup = join(home, "whole.backup");
 const source = join(home, "source");
 let ids: string[] = [];
@@ -17,13 +19,13 @@ let ids: string[] = [];
 const expected = { pending: 260, completed: 40 };
 
 beforeAll(async () => {
-  ids = await living(source, flags, async ({ rest, server }) => {
+  ids = await living(source, flags, async ({ rest, url }) => {
     const all = await add(rest, "q", 300, { payload: "x".repeat(20_000) });
     for (let i = 0; i < 40; i++) {
       const { job_id, fence } = (await rest.post("fetch", { queues: ["q"], worker_id: "w", timeout: 30 })).json;
       await rest.post(`ack/${job_id}`, { fence });
     }
-    expect(await corvo(["backup", backup, "--server", server.url])).toMatchObject({ code: 0 });
+    expect(await corvo(["backup", backup, "--server", url])).toMatchObject({ code: 0 });
     return all;
   });
 });
@@ -57,7 +59,7 @@ async function hasAll(dir: string): Promise<void> {
 }
 
 test("a restore that dies leaves the old content or the new one, wherever that was", async () => {
-  const dir = temporaryFolder();
+  const dir = temporaryDirectory();
   const kept = await living(dir, flags, ({ rest }) => rest.add("kept"));
   // Each run starts with the data from before the restore.
   for (const place of ["restore-received", "restore-made", "restore-ready"])
@@ -65,9 +67,9 @@ test("a restore that dies leaves the old content or the new one, wherever that w
       expect(await counts(rest, [kept])).toEqual({ pending: 1 });
       await upload(server.port);
     });
-  // The first, a middle and the last one.
-  for (const step of [1, 7, 12]) {
-    const copy = temporaryFolder();
+  // Step 1 is the first, and step 12 is the last.
+  for (const step of scaled([7], [1, 7, 12])) {
+    const copy = temporaryDirectory();
     cpSync(dir, copy, { recursive: true });
     await killedAt("restore-step", step, copy, flags, () => Promise.resolve());
     await hasAll(copy);
@@ -76,10 +78,10 @@ test("a restore that dies leaves the old content or the new one, wherever that w
 });
 
 test("a restore over HTTP that nothing ends", async () => {
-  const dir = temporaryFolder();
-  await living(dir, flags, async ({ server }) => {
-    expect(await upload(server.port)).toBe(200);
-    await server.line(/restored backup activated/);
+  const dir = temporaryDirectory();
+  await living(dir, flags, async ({ port, lines }) => {
+    expect(await upload(port)).toBe(200);
+    await expect.poll(() => lines.join("\n")).toContain("restored backup activated");
   });
   await hasAll(dir);
 });
@@ -87,7 +89,7 @@ test("a restore over HTTP that nothing ends", async () => {
 test.each(["restore-before-rename", "restore-after-rename"])(
   "corvo restore that dies at %s leaves the whole directory or none",
   async (place) => {
-    const dir = join(temporaryFolder(), "data");
+    const dir = join(temporaryDirectory(), "data");
     const died = await corvo(["restore", backup, "--data-dir", dir], { CORVO_FAILPOINT: `${place}:1` });
     expect(died.code).toBe("SIGKILL");
     expect(existsSync(dir)).toBe(place === "restore-after-rename");
@@ -100,8 +102,8 @@ test.each(["restore-before-rename", "restore-after-rename"])(
 );
 
 test("a backup whose server dies in the middle fails, and leaves no file", async () => {
-  const folder = temporaryFolder();
-  for (const piece of [1, 3]) {
+  const folder = temporaryDirectory();
+  for (const piece of scaled([3], [1, 3])) {
     await killedAt("backup-piece", piece, source, flags, async ({ server }) => {
       const told = await corvo(["backup", join(folder, "broken.backup"), "--server", server.url]);
       expect(told.code).not.toBe(0);
@@ -120,11 +122,11 @@ test("a backup whose own process dies in the middle leaves nothing under its nam
   }).listen(0, "127.0.0.1");
   await once(half, "listening");
   const { port } = half.address() as { port: number };
-  const folder = temporaryFolder();
+  const folder = temporaryDirectory();
   const path = join(folder, "killed.backup");
   const incoming = `${path}.incoming`;
   const watcher = watch(folder);
-  const child = spawn(process.execPath, [corvoPath, "backup", path, "--server", `http://127.0.0.1:${port}`]);
+  const child = spawn(process.execPath, [...corvoArgs, "backup", path, "--server", `http://127.0.0.1:${port}`]);
   while (!existsSync(incoming) || statSync(incoming).size < 1_000_000) await once(watcher, "change");
   watcher.close();
   child.kill("SIGKILL");
@@ -137,7 +139,7 @@ test("a backup whose own process dies in the middle leaves nothing under its nam
   expect((await corvo(["restore", incoming, "--data-dir", target])).code).not.toBe(0);
   expect(existsSync(target)).toBe(false);
   // The same command again.
-  await living(source, flags, async ({ server }) => {
+  await living(source, flags, async (server) => {
     expect(await corvo(["backup", path, "--server", server.url])).toMatchObject({ code: 0 });
     expect(await corvo(["backup", path, "--server", server.url])).toMatchObject({
       code: 5,

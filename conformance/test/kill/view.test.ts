@@ -1,10 +1,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
-import { add, killedAt, living, temporaryFolder, verified } from "./aimed.js";
+import { scaled } from "../../../tools/scale.js";
+import { add, killedAt, living, verified } from "./aimed.js";
 
-const jobs = 3000;
+const jobs = scaled(1200, 3000);
+const places = ["view-opened", "view-filled", "view-ready"];
 
 /** Every job is found exactly once, and one file returns all of them. */
 async function findsAll(rest: Rest, ids: readonly string[]): Promise<void> {
@@ -25,12 +28,11 @@ async function findsAll(rest: Rest, ids: readonly string[]): Promise<void> {
 }
 
 test("a read view that dies while it is made, at the start and on demand: searches are right, and one file is left", async () => {
-  const dir = temporaryFolder();
+  const dir = temporaryDirectory();
   const ids = await living(dir, { "read-view": "false" }, ({ rest }) => add(rest, "q", jobs));
-  for (const place of ["view-opened", "view-filled", "view-ready"])
-    await killedAt(place, 1, dir, {}, () => Promise.resolve());
+  for (const place of scaled(places.slice(0, 2), places)) await killedAt(place, 1, dir, {}, () => Promise.resolve());
   await living(dir, {}, ({ rest }) => findsAll(rest, ids));
-  for (const place of ["view-opened", "view-filled", "view-ready"]) {
+  for (const place of scaled(places.slice(2), places)) {
     await killedAt(place, 1, dir, {}, async ({ rest }) => {
       while ((await rest.post("admin/rebuild-sqlite")).status === 503);
     });
