@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { cleanUps } from "../../server/test/clean-up.js";
+import { scaled } from "../../tools/scale.js";
 import { kubernetesApi } from "./kubernetes-api.js";
 import { helm, lint, root } from "./programs.js";
 
@@ -54,17 +55,17 @@ it("passes helm lint", async (context) => {
   await run("lint", "--strict", chart);
 });
 
-it.for<[string, string[]]>([
-  ["three nodes", []],
-  ["one node", set("replicas=1")],
-  ["all values", [...everything, ...moreOfCodeq]],
-  ["the values of codeQ's README", ofCodeq],
-])("fits the schemas of Kubernetes: %s", async ([name, values], context) => {
+it("fits the schemas of Kubernetes with each set of values", async (context) => {
   const run = await helm(context);
-  const file = join(folder, `${name}.yaml`);
-  writeFileSync(file, await run("template", "corvo", chart, ...values));
-  for (const version of ["1.27", "1.37"])
-    await lint("python3", "-m", "kubernetes_validate", "--strict", "--kubernetes-version", version, file);
+  const sets = { default: [], "one-node": set("replicas=1"), all: [...everything, ...moreOfCodeq], codeq: ofCodeq };
+  const files: string[] = [];
+  for (const [name, values] of Object.entries(sets)) {
+    files.push(join(folder, `${name}.yaml`));
+    writeFileSync(files.at(-1)!, await run("template", "corvo", chart, ...values));
+  }
+  // 1.27 is the oldest version that the chart supports.
+  for (const version of scaled(["1.27"], ["1.27", "1.37"]))
+    await lint("python3", "-m", "kubernetes_validate", "--strict", "--kubernetes-version", version, ...files);
 });
 
 it.for([

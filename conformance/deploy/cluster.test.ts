@@ -2,15 +2,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
+import { proving } from "../../tools/scale.js";
 import { freePort } from "../test/cluster/nodes.js";
 import { type Container, Containers } from "./containers.js";
 import { helm, lintCompose, root } from "./programs.js";
 
-const formsWithinMs = 180_000;
-
-it("the chart forms a cluster, and a pod that has lost its volume joins it again", {
-  timeout: formsWithinMs,
-}, async (context) => {
+it("the chart forms a cluster, and a pod that has lost its volume joins it again", async (context) => {
   const [http, peers] = await portsOf(context);
   const run = await helm(context);
   const values = [`port=${http}`, `peerPort=${peers}`].flatMap((value) => ["--set", value]);
@@ -19,8 +16,12 @@ it("the chart forms a cluster, and a pod that has lost its volume joins it again
   );
 });
 
-it("the compose file is valid and forms a cluster", { timeout: formsWithinMs }, async (context) => {
+it("the compose file is valid", async () => {
   await lintCompose("docker-compose.cluster.yml");
+});
+
+// Its nodes find each other in the same way as those of the chart.
+it.runIf(proving)("the compose file forms a cluster", async (context) => {
   const [http, peers] = await portsOf(context);
   const text = readFileSync(join(root, "deploy/docker-compose.cluster.yml"), "utf8");
   await survives(new Containers(services(text.replaceAll("9400", `${peers}`)), http));

@@ -75,7 +75,7 @@ export class Containers {
       if (voters.every((count) => count === this.all.length)) return;
       const ended = this.#processes.find(({ gone }) => gone);
       if (ended !== undefined) throw new Error(`a container ended:\n${ended.lines.join("\n")}`);
-      await delay(50);
+      await delay(250);
     }
   }
 
