@@ -1,70 +1,114 @@
-import { cpSync, rmSync } from "node:fs";
-import { networkInterfaces } from "node:os";
+// What operators do with a cluster of three real nodes. Starting nodes is expensive, so the tests share one cluster.
+// Each test finds it with three healthy voters, and the last one takes it apart.
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { rmSync } from "node:fs";
+import { type ClientHttp2Session, connect } from "node:http2";
 import { join } from "node:path";
-import { beforeEach, expect, test, vi } from "vitest";
-import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { text } from "node:stream/consumers";
+import { beforeAll, beforeEach, expect, test } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { corvo } from "../kill/aimed.js";
+import { dataDirOf } from "./faults.js";
 import {
   type ClusterNode,
-  documented,
+  documentedWithoutSearch,
   freePort,
   leaderOf,
-  nodesOf,
   settled,
   threeVoters,
   until,
   voting,
 } from "./nodes.js";
 
-beforeEach(cleanUpFromHere);
+let nodes: ClusterNode[];
 
-vi.setConfig({ testTimeout: 120_000 });
-
-/**
- * Adds jobs, each at another node, until `stop` is called, which resolves with the IDs of those that were acknowledged.
- */
-function adding(nodes: readonly ClusterNode[]) {
-  const ids: string[] = [];
-  let stopped = false;
-  const done = (async () => {
-    for (let i = 0; !stopped; i++) {
-      const answer = await nodes[i % nodes.length].rest.post("enqueue", { queue: "q" }).catch(() => undefined);
-      if (answer?.status === 201) ids.push(answer.json.job_id);
-    }
-  })();
-  return {
-    ids,
-    stop: async () => {
-      stopped = true;
-      await done;
-      return ids;
-    },
-  };
-}
-
-test("the documented commands form a cluster; each node is killed and started again, and nothing acknowledged is lost", async () => {
-  const nodes = await threeVoters();
-  const load = adding(nodes);
-  for (const node of nodes) {
-    await node.kill();
-    const before = load.ids.length;
-    await until(async () => load.ids.length > before + 20);
-    await node.start();
-    const rest = nodes.filter((one) => one !== node);
-    const reached = Number((await (await leaderOf(rest)).status())?.applied_index);
-    await until(async () => Number((await node.status())?.applied_index) >= reached);
-  }
-  const ids = await load.stop();
-  await settled(nodes);
-  for (const [i, id] of ids.entries())
-    expect((await nodes[i % nodes.length].rest.get(`jobs/${id}`)).status, id).toBe(200);
+beforeAll(async () => {
+  const key = randomBytes(32).toString("hex");
+  nodes = await threeVoters(
+    undefined,
+    documentedWithoutSearch.map((command) => `${command} --cluster-key ${key}`),
+  );
 });
 
-test("a member that starts again with another port for the others tells them", async () => {
-  const nodes = await threeVoters();
+beforeEach(async () => {
+  await Promise.all(nodes.filter((node) => node.process.gone).map((node) => node.start()));
+  await voting(nodes);
+});
+
+test("the audit log has a transfer, although the node that served it does not lead afterwards", async () => {
   const leader = await leaderOf(nodes);
-  const moved = nodes.find((node) => node !== leader) as ClusterNode;
-  await moved.kill();
+  expect((await leader.rest.post("cluster/transfer")).status).toBe(200);
+  await expect
+    .poll(async () => JSON.stringify((await leader.rest.get("audit-logs")).json))
+    .toContain("cluster/transfer");
+  expect(leader.process.lines.filter((line) => line.includes("level=ERROR"))).toEqual([]);
+});
+
+test("while leadership moves, each node answers every call, without request IDs", async () => {
+  const answers: string[] = [];
+  let isOver = false;
+  const calls = [...nodes, ...nodes].map(async ({ rest }, lane) => {
+    while (!isOver) {
+      const made = await rest.post("enqueue", { queue: `q${lane}` });
+      const read = await rest.get("queues");
+      answers.push(`${made.status} ${made.json?.reason ?? ""} ${read.status}`);
+    }
+  });
+  const leaders: string[] = [];
+  for (let i = 0; i < scaled(3, 12); i++) {
+    const before = answers.length;
+    await until(async () => answers.length > before + 30);
+    const leader = await leaderOf(nodes);
+    leaders.push(leader.command);
+    expect((await leader.rest.post("cluster/transfer")).status).toBe(200);
+  }
+  isOver = true;
+  await Promise.all(calls);
+  expect(new Set(leaders).size).toBeGreaterThan(1);
+  expect(answers.filter((answer) => answer !== "201  200")).toEqual([]);
+});
+
+/** Resolves when the request is sent. */
+async function send(session: ClientHttp2Session, path: string, body?: object) {
+  const headers = { ":method": body ? "POST" : "GET", ":path": `/api/v1/${path}`, "content-type": "application/json" };
+  const stream = session.request(headers, { endStream: false });
+  const answer = Promise.all([once(stream, "response"), text(stream)]).then(([[head], received]) => ({
+    status: head[":status"] as number,
+    isStale: head["corvo-stale"] === "true",
+    text: received,
+  }));
+  await new Promise<void>((resolve) => stream.end(body ? JSON.stringify(body) : "", resolve));
+  return { answer };
+}
+
+test("a leader that was paused and replaced answers nothing from its old state, unless it says so", async () => {
+  const paused = await leaderOf(nodes);
+  const session = connect(paused.url);
+  await (await send(session, "queues")).answer;
+  paused.process.child.kill("SIGSTOP");
+  // The connection has data before those with the other nodes, so the process reads it first when it goes on.
+  const calls = [await send(session, "cluster/status")];
+  const next = await leaderOf(nodes.filter((node) => node !== paused));
+  const id = await next.rest.add("new");
+  calls.push(
+    await send(session, `jobs/${id}`),
+    await send(session, `jobs/${id}/cancel`, { validate_only: true }),
+    await send(session, "fetch/batch", { queues: ["new"], worker_id: "w", count: 1 }),
+  );
+  paused.process.child.kill("SIGCONT");
+  const [, read, check, fetched] = await Promise.all(calls.map(({ answer }) => answer));
+  session.close();
+  expect.soft(read.status === 200 || read.isStale, read.text).toBe(true);
+  expect.soft(check.status, check.text).toBe(200);
+  expect.soft(fetched.text).toContain(id);
+});
+
+test("a leader that gets SIGTERM hands over, and tells the others when it returns with another Raft port", async () => {
+  const moved = await leaderOf(nodes);
+  expect(await moved.process.signal("SIGTERM")).toBe(0);
+  expect(moved.process.lines.join("\n")).toContain("handed leadership over");
+  const leader = await leaderOf(nodes.filter((node) => node !== moved));
   const port = await freePort();
   moved.command = moved.command.replace(/--raft-bind :\d+/, `--raft-bind :${port}`);
   await moved.start();
@@ -73,74 +117,36 @@ test("a member that starts again with another port for the others tells them", a
   expect((await moved.rest.post("enqueue", { queue: "q" })).status).toBe(201);
 });
 
-test("nodes that all start again with other ports for each other find each other by --join", async () => {
-  const nodes = await threeVoters();
-  const id = await nodes[0].rest.add("kept");
-  await Promise.all(nodes.map((node) => node.kill()));
-  for (const node of nodes) node.command = node.command.replace(/--raft-bind :\d+/, `--raft-bind :${await freePort()}`);
-  await Promise.all(nodes.map((node) => node.start()));
-  await voting(nodes);
-  expect((await nodes[2].rest.get(`jobs/${id}`)).status).toBe(200);
+test("a bulk operation goes on at a node that has led before, when the one that began it is lost", async () => {
+  const [first, second] = nodes;
+  const leads = async (name: string) =>
+    expect((await second.rest.post("cluster/transfer", { node_id: name })).json.leader_id).toBe(name);
+  await leads("node-2");
+  await leads("node-1");
+  const job_ids = await Promise.all(Array.from({ length: 20 }, () => second.rest.add("cancelled")));
+  const { json } = await first.rest.post("jobs/bulk", { action: "cancel", job_ids, spread_ms: 4000 });
+  await leads("node-2");
+  await first.kill();
+  const task = async () => (await second.rest.get(`bulk/${json.bulk_operation_id}`)).json;
+  await until(async () => (await task()).status === "completed");
+  expect((await task()).affected).toBe(20);
 });
 
-test("nodes get a copy of what the log does not contain any more, also one that has lost its data", async () => {
-  const waiting: string[] = [];
-  const nodes = await threeVoters(async ({ rest }) => {
-    // An entry each: the first node alone forgets them after a thousand.
-    for (let i = 0; i < 1200; i++) waiting.push(await rest.add("waits"));
-    await rest.add("done");
-    const { job_id } = await rest.take("done");
-    expect((await rest.post(`ack/${job_id}`, {})).status).toBe(200);
-  });
-  const [, second, third] = nodes;
-  await settled(nodes);
-  for (const { process } of [second, third]) await process.line(/took a copy of the leader's state/);
-
-  await second.kill();
-  rmSync(join(second.folder, "data/node-2"), { recursive: true });
-  // Copied snapshot files do no harm.
-  cpSync(join(second.folder, "data/node-3/snapshots"), join(second.folder, "data/node-2/snapshots"), {
-    recursive: true,
-  });
-  await second.start();
+test("the first node joins again with --bootstrap after it has lost its data", async () => {
+  const [first, ...others] = nodes;
+  const id = await first.rest.add("before-the-loss");
+  await first.kill();
+  const leader = await leaderOf(others);
+  rmSync(dataDirOf(first), { recursive: true });
+  await first.start();
+  expect(first.process.lines.join("\n")).toContain("joins its former one");
   await voting(nodes);
   await settled(nodes);
-
-  // The leader stops: another one leads, with all jobs.
-  const leader = await leaderOf(nodes);
-  expect(await leader.process.signal("SIGTERM")).toBe(0);
-  expect(leader.process.lines.join("\n")).toContain("handed leadership over");
-  const { rest } = await leaderOf(nodes.filter((node) => node !== leader));
-  expect((await rest.get("queues")).json).toEqual([
-    expect.objectContaining({ name: "done", completed: 1 }),
-    expect.objectContaining({ name: "waits", pending: waiting.length }),
-  ]);
-});
-
-test("one node that is left becomes a new cluster with all jobs, and others join it", async () => {
-  const nodes = await threeVoters();
-  const [, second, third] = nodes;
-  const ids = await Promise.all(Array.from({ length: 20 }, () => second.rest.add("kept")));
-  const { job_id } = await second.rest.take("kept");
-  expect((await second.rest.post(`ack/${job_id}`, {})).status).toBe(200);
-  await settled(nodes);
-  for (const node of nodes) await node.kill();
-  const dataDir = join(second.folder, "data/node-2");
-  const looked = await corvo(["cluster", "recover", "--data-dir", dataDir, "--examine"]);
-  expect(looked.out).toMatch(/^term \d+, index \d+: 19 live and 1 finished jobs in 1 queues\n$/);
-  expect(await corvo(["cluster", "recover", "--data-dir", dataDir, "--yes"])).toMatchObject({ code: 0 });
-
-  await second.start();
-  for (const id of ids) expect((await second.rest.get(`jobs/${id}`)).status).toBe(200);
-  rmSync(join(second.folder, "data/node-3"), { recursive: true });
-  third.command = third.command.replace(/--join \S+/, `--join ${second.process.url}`);
-  await third.start();
-  await until(async () => (await second.status())?.nodes.length === 2);
-  await settled([second, third]);
+  expect((await leader.status())?.nodes).toHaveLength(3);
+  expect((await first.rest.get(`jobs/${id}`)).status).toBe(200);
 });
 
 test("operators move leadership and remove a node, which stops and can join again without its data", async () => {
-  const nodes = await threeVoters();
   const [first, second, third] = nodes;
   const run = (...args: string[]) => corvo(["cluster", ...args, "--server", second.process.url]);
   const elections = async () =>
@@ -159,29 +165,33 @@ test("operators move leadership and remove a node, which stops and can join agai
   await expect(third.start()).rejects.toThrow("removed from its cluster");
   rmSync(join(third.folder, "data/node-3"), { recursive: true });
   await third.start();
-  expect(await run("status", "--wait", "--voters", "3", "-o", "name")).toMatchObject({
-    code: 0,
-    out: "node-1\nnode-2\nnode-3\n",
-  });
+  const { code, out } = await run("status", "--wait", "--voters", "3", "-o", "name");
+  expect([code, out.trimEnd().split("\n").sort()]).toEqual([0, ["node-1", "node-2", "node-3"]]);
 });
 
-/** An address of this machine that other machines use. */
-const outside = Object.values(networkInterfaces())
-  .flatMap((all) => all ?? [])
-  .find(({ family, internal }) => family === "IPv4" && !internal)?.address;
+test("one node that is left becomes a new cluster with all jobs, and others join it", async () => {
+  const [, second, third] = nodes;
+  const ids = await Promise.all(Array.from({ length: 20 }, () => second.rest.add("kept")));
+  const { job_id } = await second.rest.take("kept");
+  expect((await second.rest.post(`ack/${job_id}`, {})).status).toBe(200);
+  await settled(nodes);
+  const queues: Record<string, number>[] = (await second.rest.get("queues")).json;
+  const count = (...states: string[]): number =>
+    queues.flatMap((queue) => states.map((state) => queue[state])).reduce((sum, jobs) => sum + jobs);
+  const [live, finished] = [count("pending", "active", "retrying"), count("completed", "cancelled")];
+  for (const node of nodes) await node.kill();
+  const dataDir = join(second.folder, "data/node-2");
+  const looked = await corvo(["cluster", "recover", "--data-dir", dataDir, "--examine"]);
+  expect(looked.out).toMatch(
+    new RegExp(`^term \\d+, index \\d+: ${live} live and ${finished} finished jobs in ${queues.length} queues\n$`),
+  );
+  expect(await corvo(["cluster", "recover", "--data-dir", dataDir, "--yes"])).toMatchObject({ code: 0 });
 
-test.skipIf(outside === undefined)("the first node takes the address at which the second one reaches it", async () => {
-  const secret = { CORVO_ADMIN_PASSWORD: "a-password-of-the-tests" };
-  const [first, second, third] = await nodesOf(documented);
-  await first.start(secret);
-  second.command = second.command.replace("localhost", String(outside));
-  await second.start(secret);
-  const key = { "x-api-key": secret.CORVO_ADMIN_PASSWORD };
-  const { nodes } = (await second.rest.get("cluster/status", key)).json;
-  for (const { address, client_url } of nodes) {
-    expect(address).toContain(`${outside}:`);
-    expect(client_url).toContain(`http://${outside}:`);
-  }
-  // 127.0.0.1 would be another machine for some of them.
-  await expect(third.start(secret)).rejects.toThrow(/other machines cannot reach node node-3 at 127\.0\.0\.1/);
+  await second.start();
+  for (const id of ids) expect((await second.rest.get(`jobs/${id}`)).status).toBe(200);
+  rmSync(join(second.folder, "data/node-3"), { recursive: true });
+  third.command = third.command.replace(/--join \S+/, `--join ${second.process.url}`);
+  await third.start();
+  await until(async () => (await second.status())?.nodes.length === 2);
+  await settled([second, third]);
 });

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { Receiver } from "../../../server/test/receiver.js";
+import { proving } from "../../../tools/scale.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, until, voting } from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
@@ -26,7 +27,7 @@ async function startWithSettingsOfCodeq(): Promise<ClusterNode[]> {
   const idOf = (node: ClusterNode): string => `node-${nodes.indexOf(node) + 1}`;
   const peers = new Map(nodes.map((node) => [node, `127.0.0.1${/--raft-bind (\S+)/.exec(node.command)![1]}`]));
   const start = (node: ClusterNode): Promise<void> => {
-    node.command = `bin/corvo server --data-dir ${idOf(node)} --webhook-allow-private`;
+    node.command = `bin/corvo server --data-dir ${idOf(node)} --webhook-allow-private --read-view=false`;
     return node.start({
       ...settings,
       PORT: String(node.port),
@@ -98,7 +99,7 @@ class Load {
   }
 }
 
-test("a leader that is killed under load loses no task, no result and no lease", async () => {
+test.runIf(proving)("a leader that is killed under load loses no task, no result and no lease", async () => {
   const nodes = await nodesOf(documented);
   const backoff = { BACKOFF_POLICY: "fixed", BACKOFF_BASE_SECONDS: "1" };
   await nodes[0].start(backoff);

@@ -1,9 +1,23 @@
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { serve } from "../../../server/test/harness.js";
+import { spawnServer } from "../../../server/test/process.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { proving } from "../../../tools/scale.js";
 import { dataDirOf } from "./faults.js";
-import { type ClusterNode, documented, leaderOf, nodesOf, settled, threeVoters, until, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documented,
+  documentedWithoutSearch,
+  leaderOf,
+  nodesOf,
+  settled,
+  threeVoters,
+  until,
+  voting,
+} from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -33,7 +47,60 @@ function jobOnceStarted(node: ClusterNode, id: string): Promise<object> {
   });
 }
 
-test("members with damaged data get those of the others, without a person", async () => {
+/** Adds 120 jobs one after another, and returns their IDs. */
+async function addNumberedJobs(rest: ClusterNode["rest"]): Promise<string[]> {
+  const ids: string[] = [];
+  for (let n = 0; n < 120; n++) ids.push(await rest.add("kept", { payload: `number ${n}.` }));
+  return ids;
+}
+
+/** Shortens the log's only used segment so that it loses the numbered jobs from 20 on. Returns its new size. */
+function shortenLog(dir: string): number {
+  const segment = join(dir, "log", "0000000001.seg");
+  const size = readFileSync(segment).indexOf("number 20.");
+  expect(size).toBeGreaterThan(0);
+  truncateSync(segment, size);
+  return size;
+}
+
+test("a single node with a shortened log refuses to start, and says what is missing", async () => {
+  const server = await serve(withoutSearch);
+  await addNumberedJobs(server.rest);
+  await server.stop();
+  const size = shortenLog(server.dir);
+  const again = spawnServer(server.dir);
+  await expect(again.line(/corvo server ready/)).rejects.toThrow();
+  expect(await again.exit).toBe(1);
+  const [error, hint] = again.lines.slice(-2);
+  expect(error).toMatch(new RegExp(`^error: log/0000000001.seg.* has only ${size} of its \\d+ bytes, so records from`));
+  expect(hint).toMatch(/^hint: /);
+});
+
+test("a node with a shortened log does not elect a leader that lacks its jobs, and the intact node brings them back", async () => {
+  const nodes = await threeVoters(undefined, documentedWithoutSearch);
+  const intact = await leaderOf(nodes);
+  const [damaged, lagging] = nodes.filter((node) => node !== intact);
+  await lagging.kill();
+  const ids = await addNumberedJobs(intact.rest);
+  await Promise.all([intact.kill(), damaged.kill()]);
+  shortenLog(dataDirOf(damaged));
+
+  const starts = [damaged.start(), lagging.start()];
+  const waiting = damaged.process.line(/keeps its damaged data until the leader lets it join again/);
+  await Promise.race([waiting, starts[0].then(() => expect.unreachable("it serves with a shortened log"))]);
+  // The two would be a majority. A start waits for a leader for longer than an election takes, and finds none.
+  await starts[1];
+  expect((await lagging.status())?.state).toMatch(/Follower|Candidate/);
+
+  await Promise.all([intact.start(), ...starts]);
+  await healed(nodes);
+  expect(damaged.process.lines.join("\n")).toMatch(rejoined);
+  const { jobs } = (await intact.rest.post("jobs/bulk-get", { job_ids: ids })).json;
+  expect(jobs.map(({ id }: { id: string }) => id).sort()).toEqual(ids.sort());
+});
+
+// In `npm test`, the simulator covers other kinds of damage.
+test.runIf(proving)("members with damaged data get those of the others, without a person", async () => {
   const nodes = await threeVoters();
   const [first, second, third] = nodes;
   const jobs = await Promise.all(Array.from({ length: 10 }, () => complete(second)));
@@ -74,9 +141,9 @@ test("members with damaged data get those of the others, without a person", asyn
   await healed(nodes);
   for (const id of jobs)
     for (const node of nodes) expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });
-}, 240_000);
+});
 
-test("a member whose data are damaged right after it joined gets them from the others", async () => {
+test.runIf(proving)("a member whose data are damaged right after it joined gets them from the others", async () => {
   const nodes = await nodesOf(documented);
   const [first, ...others] = nodes;
   await first.start();
@@ -92,30 +159,33 @@ test("a member whose data are damaged right after it joined gets them from the o
     }),
   );
   await healed(nodes);
-}, 120_000);
+});
 
-test("without a leader, a member keeps its damaged data; the third damage within an hour is for a person", async () => {
-  const nodes = await threeVoters();
-  const [first, second, third] = nodes;
-  await Promise.all(nodes.map((node) => node.kill()));
-  const dir = dataDirOf(third);
-  rmSync(join(dir, "hard-state"));
-  const starting = third.start();
-  const waiting = third.process.line(
-    /keeps its damaged data until the leader lets it join again.*no other node answers/,
-  );
-  await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
-  expect(existsSync(join(dir, "log"))).toBe(true);
-  expect((await third.rest.get("cluster/status")).text).toContain("the data of this node are damaged");
-  await Promise.all([first.start(), second.start(), starting]);
-  await healed(nodes);
-  for (const damage of [2, 3]) {
-    await third.kill();
+test.runIf(proving)(
+  "without a leader, a member keeps its damaged data; the third damage within an hour is for a person",
+  async () => {
+    const nodes = await threeVoters();
+    const [first, second, third] = nodes;
+    await Promise.all(nodes.map((node) => node.kill()));
+    const dir = dataDirOf(third);
     rmSync(join(dir, "hard-state"));
-    if (damage === 3) await expect(third.start()).rejects.toThrow(/damaged 3 times within an hour/);
-    else {
-      await third.start();
-      await healed(nodes);
+    const starting = third.start();
+    const waiting = third.process.line(
+      /keeps its damaged data until the leader lets it join again.*no other node answers/,
+    );
+    await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
+    expect(existsSync(join(dir, "log"))).toBe(true);
+    expect((await third.rest.get("cluster/status")).text).toContain("the data of this node are damaged");
+    await Promise.all([first.start(), second.start(), starting]);
+    await healed(nodes);
+    for (const damage of [2, 3]) {
+      await third.kill();
+      rmSync(join(dir, "hard-state"));
+      if (damage === 3) await expect(third.start()).rejects.toThrow(/damaged 3 times within an hour/);
+      else {
+        await third.start();
+        await healed(nodes);
+      }
     }
-  }
-}, 240_000);
+  },
+);

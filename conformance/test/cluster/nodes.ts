@@ -110,9 +110,9 @@ export async function nodesOnMachines(commands: readonly string[]): Promise<Clus
   });
 }
 
-/** Polls until the condition holds. The test's timeout limits it. */
-export async function until<T>(look: () => Promise<T | undefined | false>, pauseMs = 20): Promise<T> {
-  for (;;) {
+/** Polls until the condition holds, less often the longer that takes, because asking a node costs CPU time. */
+export async function until<T>(look: () => Promise<T | undefined | false>, firstPauseMs = 20): Promise<T> {
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(1.3 * pauseMs, Math.max(firstPauseMs, 300))) {
     const found = await look();
     if (found) return found;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -139,9 +139,15 @@ export async function settled(nodes: readonly ClusterNode[]): Promise<Status[]> 
   return all;
 }
 
+/** The documented commands for nodes that never search, which makes their start a third cheaper. */
+export const documentedWithoutSearch = documented.map((command) => `${command} --read-view=false`);
+
 /** A cluster of the documented commands. `prepare` gets the first node before the others join. */
-export async function threeVoters(prepare = async (_first: ClusterNode) => {}): Promise<ClusterNode[]> {
-  const nodes = await nodesOf(documented);
+export async function threeVoters(
+  prepare = async (_first: ClusterNode) => {},
+  commands: readonly string[] = documented,
+): Promise<ClusterNode[]> {
+  const nodes = await nodesOf(commands);
   const [first, ...others] = nodes;
   await first.start();
   await prepare(first);

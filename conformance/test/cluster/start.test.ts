@@ -1,59 +1,92 @@
 import { existsSync, writeFileSync } from "node:fs";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { Health } from "@corvo/gen/health/v1/health_pb.js";
-import { expect, test } from "vitest";
-import { temporaryDirectory } from "../../../server/test/harness.js";
-import { spawnServer, startProcess } from "../../../server/test/process.js";
-import { freePort } from "./nodes.js";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { failedStart } from "../../../server/test/failed-start.js";
+import { serve, serveInRealTime, temporaryDirectory } from "../../../server/test/harness.js";
+import { spawnServer } from "../../../server/test/process.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { freePort, until } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
+
+/** Returns the flags of a node that listens for other nodes on a free port. */
+async function nodeFlags(name: string, host = "127.0.0.1"): Promise<Record<string, string>> {
+  return {
+    ...withoutSearch,
+    "node-id": name,
+    bind: `${host}:${await freePort()}`,
+    "raft-bind": `${host}:${await freePort()}`,
+  };
+}
 
 test("a node without flags for a cluster has no second port, and says so to a node that wants to join", async () => {
-  const dir = temporaryDirectory();
-  const alone = await startProcess(dir);
+  const alone = await serve(withoutSearch);
   expect(alone.lines.join("\n")).not.toContain("listening for other nodes");
-  expect(existsSync(join(dir, "cluster.json"))).toBe(false);
+  expect(existsSync(join(alone.dir, "cluster.json"))).toBe(false);
 
   const data = temporaryDirectory();
-  const second = spawnServer(data, { join: alone.url, "raft-bind": `127.0.0.1:${await freePort()}` });
-  expect(await second.exit).toBe(1);
-  expect(second.lines.slice(-2)).toEqual([
-    `error: ${alone.url}: this node has no port for other nodes; restart it with --raft-bind, for example --raft-bind :9000`,
-    "hint:  the node has stored nothing; solve this, then start it again",
-  ]);
+  expect(await failedStart({ ...(await nodeFlags("second")), join: alone.url }, data)).toEqual({
+    message: `${alone.url}: this node has no port for other nodes; restart it with --raft-bind, for example --raft-bind :9000`,
+    hint: "the node has stored nothing; solve this, then start it again",
+  });
   expect(existsSync(join(data, "identity"))).toBe(false);
-  await alone.signal("SIGTERM");
 });
 
 test("a peer port that is in use is named with its flag", async () => {
-  const other = await startProcess(temporaryDirectory());
-  const bind = `127.0.0.1:${other.port}`;
-  const node = spawnServer(temporaryDirectory(), { "raft-bind": bind });
-  expect(await node.exit).toBe(1);
-  expect(node.lines.slice(-2)).toEqual([
-    `error: ${bind} is in use (EADDRINUSE)`,
-    "hint:  stop the program that uses it, or use another address with --raft-bind",
-  ]);
-  await other.signal("SIGTERM");
+  const bind = `127.0.0.1:${(await serve(withoutSearch)).port}`;
+  expect(await failedStart({ "raft-bind": bind }, temporaryDirectory())).toEqual({
+    message: `${bind} is in use (EADDRINUSE)`,
+    hint: "stop the program that uses it, or use another address with --raft-bind",
+  });
 });
 
-test("a node that cannot reach the cluster tries again until it is stopped", async () => {
-  const nobody = `http://127.0.0.1:${await freePort()}`;
-  const node = spawnServer(temporaryDirectory(), { join: nobody, "raft-bind": `127.0.0.1:${await freePort()}` });
-  await node.line(/cannot join the cluster yet; trying again.*ECONNREFUSED/);
-  expect(await node.signal("SIGTERM")).toBe(0);
-});
-
-test("a node that founds a cluster says so, once, and how to join another one instead", async () => {
-  const dir = temporaryDirectory();
-  const flags = { "raft-bind": `127.0.0.1:${await freePort()}` };
+test("a node that bootstraps a cluster says so once, and says how to join again when its data are damaged", async () => {
+  const [dir, flags] = [temporaryDirectory(), await nodeFlags("first")];
   const founds = /founds a cluster of its own.*--bootstrap=false and --join URL/;
-  const first = await startProcess(dir, flags);
+  const first = await serveInRealTime(flags, dir);
   expect(first.lines.join("\n")).toMatch(founds);
-  await first.signal("SIGTERM");
-  const again = await startProcess(dir, flags);
+  await first.stop();
+  const again = await serveInRealTime(flags, dir);
   expect(again.lines.join("\n")).not.toMatch(founds);
-  await again.signal("SIGTERM");
+  await again.stop();
+  writeFileSync(join(dir, "identity"), "damaged");
+  const { hint } = await failedStart(flags, dir);
+  expect(hint).toMatch(/^if the other nodes of its cluster run, .* join again with --join/);
+});
+
+test("a first node that has lost its data and the key of its cluster does not bootstrap another one", async () => {
+  const flags = await nodeFlags("first");
+  const first = await serveInRealTime(flags);
+  const second = await serveInRealTime({ ...(await nodeFlags("second")), join: first.url });
+  await until(async () => (await second.rest.get("cluster/status")).json.nodes.length === 2);
+  await first.stop();
+  const { message } = await failedStart(flags, temporaryDirectory());
+  expect(message).toContain("this node has no data. To join that cluster again, use --bootstrap=false");
+});
+
+/** An address of this machine that other machines use. */
+const outside = Object.values(networkInterfaces())
+  .flatMap((all) => all ?? [])
+  .find(({ family, internal }) => family === "IPv4" && !internal)?.address;
+
+test.skipIf(outside === undefined)("the first node takes the address at which the second one reaches it", async () => {
+  const password = "a-password-of-the-tests";
+  const flagsFor = async (name: string) => ({ ...(await nodeFlags(name, "")), "admin-password": password });
+  const first = await serveInRealTime(await flagsFor("first"));
+  const second = await serveInRealTime({ ...(await flagsFor("second")), join: `http://${outside}:${first.port}` });
+  const { nodes } = (await second.rest.get("cluster/status", { "x-api-key": password })).json;
+  for (const { address, client_url } of nodes) {
+    expect(address).toContain(`${outside}:`);
+    expect(client_url).toContain(`http://${outside}:`);
+  }
+  // 127.0.0.1 would be another machine for some of them.
+  const { message } = await failedStart({ ...(await flagsFor("third")), join: first.url }, temporaryDirectory());
+  expect(message).toContain("other machines cannot reach node third at 127.0.0.1");
 });
 
 test("a node that waits to join is alive and not ready, and refuses calls with the reason", async () => {
@@ -61,7 +94,7 @@ test("a node that waits to join is alive and not ready, and refuses calls with t
   const nobody = `http://127.0.0.1:${await freePort()}`;
   const raft = `127.0.0.1:${await freePort()}`;
   const node = spawnServer(temporaryDirectory(), { bind: `127.0.0.1:${port}`, join: nobody, "raft-bind": raft });
-  await node.line(/cannot join the cluster yet/);
+  await node.line(/cannot join the cluster yet; trying again.*ECONNREFUSED/);
   const call = async (path: string, init?: RequestInit) => {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, init);
     return { status: response.status, body: await response.text() };
@@ -87,14 +120,4 @@ test("a node that waits to join is alive and not ready, and refuses calls with t
     rawMessage: expect.stringContaining(reason),
   });
   expect(await node.signal("SIGTERM")).toBe(0);
-});
-
-test("a member with damaged data says how to join again", async () => {
-  const dir = temporaryDirectory();
-  const flags = { "raft-bind": `127.0.0.1:${await freePort()}` };
-  await (await startProcess(dir, flags)).signal("SIGTERM");
-  writeFileSync(join(dir, "identity"), "damaged");
-  const again = spawnServer(dir, flags);
-  expect(await again.exit).toBe(1);
-  expect(again.lines.at(-1)).toMatch(/^hint: {2}if the other nodes of its cluster run, .* join again with --join/);
 });

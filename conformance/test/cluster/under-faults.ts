@@ -1,7 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { proving } from "../../../tools/scale.js";
 import { generator } from "../kill/random.js";
 import type { Fault } from "./faults.js";
-import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, until, voting } from "./nodes.js";
+import {
+  type ClusterNode,
+  documented,
+  documentedWithoutSearch,
+  leaderOf,
+  nodesOf,
+  nodesOnMachines,
+  until,
+  voting,
+} from "./nodes.js";
 
 /** Small, so that the log often starts new segments and snapshots. */
 const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
@@ -14,7 +24,9 @@ export const strikeMsMax = 3 * healMsMax;
 /** Resolves when all vote. */
 export async function threeNodes(hasMachines: boolean, shards: number): Promise<ClusterNode[]> {
   const make = hasMachines ? nodesOnMachines : nodesOf;
-  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
+  // Each shard has its own search index, and starting those would be most of the cost of a short test.
+  const commands = shards > 1 && !proving ? documentedWithoutSearch : documented;
+  const nodes = await make(commands.map((command) => `${command} ${small} --raft-shards ${shards}`));
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);
