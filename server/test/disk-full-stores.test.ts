@@ -128,7 +128,9 @@ it.skipIf(!possible)(
       ids.push(...(await add(rest, 100, "x".repeat(1000))));
       await server.idle();
     }
-    const refused = await search();
+    // A search waits for the index to catch up before it gives up, so time must pass.
+    const moving = setInterval(() => server.clock.advance(100), 10);
+    const refused = await search().finally(() => clearInterval(moving));
     expect([refused.status, refused.json.code]).toEqual([503, "UNAVAILABLE"]);
     ids.push(...(await add(rest, 100)));
     const { job_id, fence } = await rest.take("q");

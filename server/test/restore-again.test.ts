@@ -4,13 +4,13 @@ import { Replica } from "@corvo/replica";
 import { afterEach, expect, it, vi } from "vitest";
 import { IncomingBackup } from "../src/admin/restore.js";
 import { restoreDirectory } from "../src/index.js";
-import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
-async function withBackup(): Promise<TestServer & { backup: string }> {
-  const server = await serve(withoutSearch);
+async function withBackup(start = serve): Promise<TestServer & { backup: string }> {
+  const server = await start(withoutSearch);
   await server.rest.add("q");
   return { ...server, backup: (await server.rest.get("admin/backup")).text };
 }
@@ -18,7 +18,8 @@ async function withBackup(): Promise<TestServer & { backup: string }> {
 const fenceOf = async ({ rest }: TestServer): Promise<number> => (await rest.take("q", 60)).fence;
 
 it("each restore of a backup continues above the fences of the earlier ones, online and offline", async () => {
-  const server = await withBackup();
+  // Fences after a restore come from the time, and an offline restore reads the system's clock.
+  const server = await withBackup(serveInRealTime);
   const fences = [await fenceOf(server)];
   for (let i = 0; i < 2; i++) {
     await server.rest.post("admin/restore", server.backup);
