@@ -19,7 +19,6 @@ describe("frames", () => {
         const parts = cuts.slice(1).map((end, i) => stream.subarray(cuts[i], end));
         expect(readAll(onLane(PeerLane.LOG), parts)).toEqual(sent);
       }),
-      { seed: 1 },
       { seed: seedOr(1) },
     );
   });
