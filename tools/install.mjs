@@ -12,10 +12,14 @@ main(async () => {
     .update(readFileSync(join(root, "package-lock.json")))
     .digest("hex");
   if (existsSync(stamp) && readFileSync(stamp, "utf8") === lockfileHash) return;
-  // The flags override settings of the machine, such as NODE_ENV=production, that would leave out the pinned Node.
-  await step("install packages and Node 24", () =>
-    run("npm", ["ci", "--include=dev", "--ignore-scripts=false", "--engine-strict=false", "--loglevel=error"]),
-  );
+  await step("install packages and Node 24", async () => {
+    // The flags override settings of the machine, such as NODE_ENV=production, that would leave out the pinned Node.
+    const flags = ["--include=dev", "--engine-strict=false", "--loglevel=error"];
+    // Only the `node` package needs its install script. With scripts, npm would also run node-gyp for better-sqlite3,
+    // although that package contains its binaries, and node-gyp needs Python, make and a download of Node's headers.
+    await run("npm", ["ci", "--ignore-scripts", ...flags]);
+    await run("npm", ["rebuild", "node", "--ignore-scripts=false", ...flags]);
+  });
   mkdirSync(dirname(stamp), { recursive: true });
   writeFileSync(stamp, lockfileHash);
 });
