@@ -5,7 +5,7 @@ import { storageFailpoints } from "@corvo/storage";
 import { expect, test } from "vitest";
 import { temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
-import { proving, scaled, seedOr } from "../../../tools/scale.js";
+import { proving, seedOr } from "../../../tools/scale.js";
 import { crash, examineDirectory } from "./crashes.js";
 import { elsewhere } from "./elsewhere.js";
 import { History } from "./history.js";
@@ -24,7 +24,7 @@ test("after kill -9 at each failpoint in turn, every acknowledged job is there e
   // The failpoints of the start come last, when there are data to recover.
   for (const failpoint of [...named.filter((name) => !isAtStart(name)), ...named.filter(isAtStart)]) {
     // The search index passes none of these failpoints, and kill.test.ts kills it at random moments.
-    const how = { failpoint, hit: isPassedOften(failpoint) ? 10 : 1, flags: scaled(withoutSearch, {}) };
+    const how = { failpoint, hit: isPassedOften(failpoint) ? 10 : 1, flags: proving ? {} : withoutSearch };
     const crashed = crash(dir, history, random, how);
     await expect(crashed, `${failpoint}, seed ${seed}`).resolves.toBeUndefined();
   }
