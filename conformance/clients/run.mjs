@@ -21,7 +21,7 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
-import { environment, prepare as preparePython } from "../../sdks/python/environment.mjs";
+import { bytecodeCache, prepare as preparePython } from "../../sdks/python/environment.mjs";
 import { goTestEnvironment } from "../../tools/toolchain.mjs";
 import * as tools from "./tools.mjs";
 
@@ -76,7 +76,7 @@ const clients = {
     run: (python, url, prefix) =>
       printed(python, [join(here, "python", "client.py"), url, `${prefix}-py`], {
         PYTHONPATH: [join(root, "gen", "python"), process.env.PYTHONPATH].filter(Boolean).join(delimiter),
-        PYTHONPYCACHEPREFIX: environment().PYTHONPYCACHEPREFIX,
+        ...bytecodeCache,
       }),
   },
   "python-v0.3": {
@@ -86,7 +86,7 @@ const clients = {
       // -S hides the packages of the SDK's environment.
       printed(python, ["-S", join(here, "python-v0.3", "client.py"), url, `${prefix}-old`], {
         PYTHONPATH: oldPackages,
-        PYTHONPYCACHEPREFIX: environment().PYTHONPYCACHEPREFIX,
+        ...bytecodeCache,
       }),
   },
   grpcurl: {

@@ -85,9 +85,8 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	whole := func(s uint32) []byte { return slices.Concat(h2OK(s), h2Frame(h2Data, 1, s)) }
 	must(t, connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Delete(within(t), "job_1"))
 	// Not for an enqueue, whose response is never empty.
-	client := connectTo(t, serveFrames(t, whole), corvo.WithTries(1))
-	_, one := client.Enqueue(within(t), corvo.To("q", 1))
-	_, many := client.EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
+	_, one := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Enqueue(within(t), corvo.To("q", 1))
+	_, many := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
 	for _, err := range []error{one, many} {
 		if e := new(corvo.Error); !errors.As(err, &e) || !e.OutcomeUnknown() {
 			t.Error("an empty response:", err)

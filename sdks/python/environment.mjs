@@ -14,6 +14,12 @@ export const folder = join(root, "node_modules", ".cache", "corvo-python");
 /** What the package needs, for environments without a registry. */
 export const wheels = join(folder, "wheels");
 
+/**
+ * These variables make Python keep compiled modules in the environment's folder. Many containers turn that off, and
+ * every process would then spend seconds compiling the standard library and its packages.
+ */
+export const bytecodeCache = { PYTHONPYCACHEPREFIX: join(folder, "pycache"), PYTHONDONTWRITEBYTECODE: "" };
+
 /** The path of its Python. Rejects if Python is missing or a package cannot be installed. */
 export async function prepare() {
   const python = join(folder, "bin", "python");
@@ -37,7 +43,7 @@ export function environment() {
     ...process.env,
     CORVO_BIN: process.env.CORVO_BIN ?? join(root, "bin", "corvo"),
     PYTHONPATH: [join(here, "src"), join(here, "tests"), process.env.PYTHONPATH].filter(Boolean).join(delimiter),
-    PYTHONPYCACHEPREFIX: join(folder, "pycache"),
+    ...bytecodeCache,
   };
 }
 

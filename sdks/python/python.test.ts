@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { scaled } from "../../tools/scale.js";
-import { environment, folder, here, prepare, wheels } from "./environment.mjs";
+import { bytecodeCache, environment, folder, here, prepare, wheels } from "./environment.mjs";
 
 let python: string;
 const temporary = mkdtempSync(join(tmpdir(), "corvo-python-"));
@@ -59,7 +59,10 @@ test("the built package runs the sdist's example in an empty environment", async
       // Without a registry, the sdist is built with the tools of the environment for tests.
       const from = ["--no-index", "--find-links", wheels, "--no-build-isolation", "--no-cache-dir"];
       const into = ["--prefix", empty, "--ignore-installed", "--no-compile"];
-      await run(python, ["-m", "pip", "install", "--quiet", ...from, ...into, archive], options);
+      await run(python, ["-m", "pip", "install", "--quiet", ...from, ...into, archive], {
+        ...options,
+        env: { ...options.env, ...bytecodeCache },
+      });
       expect(await run(join(empty, "bin", "python"), [join("examples", "first.py")], options)).toBe("64-cat.png\n");
     }
   } finally {

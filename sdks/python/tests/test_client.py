@@ -217,7 +217,7 @@ def test_the_blocking_client_does_the_same(server, queue: str) -> None:
         (job,) = client.fetch([queue])
         assert job.id == added.id
         client.ack(job.id, fence=job.fence, result=2)
-        assert client.finished(added.id, timeout=20).result == 2
+        assert client.finished(added.id, timeout=60).result == 2
         events = client.subscribe(job_ids=[added.id])
         assert [next(events).type for _ in range(3)] == ["enqueued", "started", "completed"]
         page = client.events(job_ids=[added.id], limit=2)

@@ -21,7 +21,7 @@ async def test_each_attempt_starts_with_the_context_of_run(client: corvo.Client,
     added = [await client.enqueue(sets, task) for task in "abc"]
     variable.set("of run")
     async with corvo.Worker(client, [sets], concurrency=1, prefetch=2):
-        assert [(await client.finished(one.id, timeout=20)).result for one in added] == ["of run"] * 3
+        assert [(await client.finished(one.id, timeout=60)).result for one in added] == ["of run"] * 3
 
 
 async def test_tasks_of_a_handler_come_from_the_factory_of_the_program(client: corvo.Client, queue: str) -> None:
@@ -41,4 +41,4 @@ async def test_tasks_of_a_handler_come_from_the_factory_of_the_program(client: c
 
     asyncio.get_running_loop().set_task_factory(factory)
     async with corvo.Worker(client, [cancels]):
-        assert await client.call(cancels, None, timeout=20) == [True, inspect.CORO_CLOSED]
+        assert await client.call(cancels, None, timeout=60) == [True, inspect.CORO_CLOSED]

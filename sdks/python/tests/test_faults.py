@@ -67,7 +67,7 @@ async def test_frames_follow_the_leader(server: RealServer, queue: str) -> None:
 
     with FakeServer(follower) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [double]), corvo.connect(server.url) as other:
-            assert await other.call(double, 2, timeout=20) == 4
+            assert await other.call(double, 2, timeout=60) == 4
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ async def test_a_404_of_a_proxy_is_an_outage(server: RealServer, queue: str) -> 
         corvo.connect(f"{url},{server.url}") as lost,
         corvo.Worker(lost, [double]),
     ):
-        assert await client.call(double, 2, timeout=20) == 4
+        assert await client.call(double, 2, timeout=60) == 4
 
 
 async def test_a_full_worker_fetches_nothing(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:

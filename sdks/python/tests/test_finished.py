@@ -78,7 +78,7 @@ async def test_threads_and_calls_in_a_row_share_it(
         return task * 2
 
     def in_a_row() -> list[int]:
-        return [blocking.call(double, n, delay=0.01, timeout=20) for n in range(5)]
+        return [blocking.call(double, n, delay=0.01, timeout=60) for n in range(5)]
 
     with corvo.connect_sync(server.url) as blocking:
         async with corvo.Worker(client, [double]):
@@ -92,11 +92,11 @@ async def test_an_end_before_the_stream_is_seen(
     added = await client.enqueue(queue, 1)
     with corvo.connect_sync(server.url) as other:
         before_the_stream(monkeypatch, lambda: other.cancel(added.id))
-        assert (await asyncio.wait_for(client.finished(added.id), 20)).state == "cancelled"
+        assert (await asyncio.wait_for(client.finished(added.id), 60)).state == "cancelled"
 
 
 async def test_each_caller_ends_by_itself(server: RealServer, queue: str, streams: list[str]) -> None:
-    async with asyncio.timeout(20), corvo.connect(server.url) as client:
+    async with asyncio.timeout(60), corvo.connect(server.url) as client:
         one, held, cleared, kept = [(await client.enqueue(f"{queue}-{n}", 1)).id for n in range(4)]
         await client.hold(held)
         waits = [asyncio.create_task(client.finished(job_id)) for job_id in (one, one, held, cleared, kept)]
@@ -125,7 +125,7 @@ async def test_a_caller_outlasts_a_restart(queue: str, streams: list[str]) -> No
             client._endings.wake_all()  # its read fails
             await asyncio.to_thread(server.start)
             await client.cancel(added.id)
-            assert (await asyncio.wait_for(waiting, 20)).state == "cancelled"
+            assert (await asyncio.wait_for(waiting, 60)).state == "cancelled"
     finally:
         server.stop()
 
@@ -141,7 +141,7 @@ async def test_callers_poll_in_a_busy_namespace(
     await client.search.bulk("cancel", [one.id for one in others])
     await until(lambda: not client._endings._live)
     await client.cancel(mine.id)
-    assert (await asyncio.wait_for(waiting, 20)).state == "cancelled"
+    assert (await asyncio.wait_for(waiting, 60)).state == "cancelled"
     assert len(streams) == 1
 
 
@@ -156,14 +156,14 @@ async def test_callers_poll_if_events_are_refused(
     added = await client.enqueue(queue, 1)
     with corvo.connect_sync(server.url) as other:
         before_the_stream(monkeypatch, refuse)
-        assert (await asyncio.wait_for(client.finished(added.id), 20)).state == "cancelled"
+        assert (await asyncio.wait_for(client.finished(added.id), 60)).state == "cancelled"
 
 
 async def test_callers_poll_under_gevent(client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "gevent.monkey", SimpleNamespace(is_module_patched=lambda _: True))
     monkeypatch.setattr(finished, "_POLL_S", 0.01)
     added = await client.enqueue(queue, 1)
-    waiting = asyncio.create_task(client.finished(added.id, timeout=20))
+    waiting = asyncio.create_task(client.finished(added.id, timeout=60))
     await until(lambda: any(one.queue for one in client._endings._waiters.get(added.id, ())))
     assert not client._endings._watcher
     await client.cancel(added.id)

@@ -38,7 +38,7 @@ async def test_the_attempt_fails(client: corvo.Client, queue: str, raised: BaseE
         raise raised
 
     async with corvo.Worker(client, [odd]):
-        job = await client.finished((await client.enqueue(odd, 1)).id, timeout=20)
+        job = await client.finished((await client.enqueue(odd, 1)).id, timeout=60)
     assert stored in job.errors[0].error
 
 
@@ -55,5 +55,5 @@ async def test_an_outcome_counts_from_a_task_group_and_from_a_rule(client: corvo
 
     async with corvo.Worker(client, [grouped]):
         for fails, state in ((False, "cancelled"), (True, "dead")):
-            job = await client.finished((await client.enqueue(grouped, fails)).id, timeout=20)
+            job = await client.finished((await client.enqueue(grouped, fails)).id, timeout=60)
             assert (job.state, job.attempt) == (state, 1)

@@ -58,7 +58,7 @@ async def test_sigterm_to_a_process_costs_no_attempt(client: corvo.Client) -> No
 
 async def test_threads_of_a_process_can_call_at_the_same_time(client: corvo.Client) -> None:
     async with corvo.Worker(client, [threads], shutdown_timeout=0):
-        assert await client.call(threads, 32, timeout=20) == 32
+        assert await client.call(threads, 32, timeout=60) == 32
 
 
 async def test_a_process_refuses_calls_of_an_attempt_that_has_ended(client: corvo.Client) -> None:

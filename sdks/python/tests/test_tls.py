@@ -46,7 +46,7 @@ async def test_a_worker_with_certificates_as_an_option(
 
     given = tls(files, ca="server.pem", cert="client.pem", key="client.key")
     async with corvo.connect(url, tls=given) as client, corvo.Worker(client, [double]):
-        assert await client.call(double, 2, timeout=20) == 4
+        assert await client.call(double, 2, timeout=60) == 4
 
 
 def test_a_blocking_client_with_certificates_of_the_environment(

@@ -25,7 +25,7 @@ async def test_a_job_continues_the_trace_of_its_producer(client: corvo.Client, q
 
     async with corvo.Worker(client, [traced]):
         with trace.get_tracer("test").start_as_current_span("producer") as producer:
-            trace_id = await client.call(traced, "x", timeout=20)
+            trace_id = await client.call(traced, "x", timeout=60)
     assert trace_id == f"{producer.get_span_context().trace_id:032x}"
     spans = [span for span in exporter.get_finished_spans() if span.name == f"{queue} process"]
     assert [span.status.status_code for span in spans] == [StatusCode.ERROR, StatusCode.UNSET, StatusCode.UNSET]

@@ -41,9 +41,9 @@ async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Cl
         yield "shared"
 
     async with corvo.Worker(client, [resize, blocking], lifespan=lifespan):
-        assert await client.call(resize, Resize("cat"), timeout=20) == Resize("CAT", 128)
+        assert await client.call(resize, Resize("cat"), timeout=60) == Resize("CAT", 128)
         added = await client.enqueue(blocking, Resize("dog", 3))
-        job = await client.finished(added.id, timeout=20)
+        job = await client.finished(added.id, timeout=60)
         assert job.result == f"{added.id} 3 shared"
         assert job.progress == {"percent": 50}
 
@@ -59,7 +59,7 @@ async def test_failures_are_retried_and_reported(client: corvo.Client, queue: st
 
     async with corvo.Worker(client, [fails], on_event=events):
         with pytest.raises(corvo.JobFailedError, match="KeyError: 'x'") as failed:
-            await client.call(fails, "x", timeout=20)
+            await client.call(fails, "x", timeout=60)
     assert attempts == [1, 2]
     assert failed.value.job.state == "dead"
     assert "in fails" in failed.value.job.errors[0].backtrace
@@ -90,11 +90,11 @@ async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str)
         return "done"
 
     async with corvo.Worker(client, [steps]):
-        assert await client.call(steps, "first", timeout=20) == "done"
+        assert await client.call(steps, "first", timeout=60) == "done"
         with pytest.raises(corvo.JobFailedError, match="no such user") as discarded:
-            await client.call(steps, "discard", timeout=20)
+            await client.call(steps, "discard", timeout=60)
         with pytest.raises(corvo.JobFailedError) as cancelled:
-            await client.call(steps, "cancel", timeout=20)
+            await client.call(steps, "cancel", timeout=60)
     assert deliveries == [
         *(("first", 1, 0), ("first", 1, 1), ("first", 1, 2), ("first", 2, 2)),
         *(("discard", 1, 0), ("cancel", 1, 0)),
@@ -108,7 +108,7 @@ async def test_a_payload_of_another_type_fails_the_attempt(client: corvo.Client,
 
     async with corvo.Worker(client, [resize]):
         with pytest.raises(corvo.JobFailedError, match=r'payload\.width: "wide" is not a whole number'):
-            await client.call(queue, {"image": "cat", "width": "wide"}, timeout=20, max_attempts=1)
+            await client.call(queue, {"image": "cat", "width": "wide"}, timeout=60, max_attempts=1)
 
 
 async def test_cancelling_a_job_cancels_its_handler(client: corvo.Client, queue: str) -> None:
@@ -147,7 +147,7 @@ async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.C
 
     async with corvo.Worker(client, [notes], concurrency=1, on_event=lose_the_first):
         await client.enqueue(notes, 1)
-        await client.call(notes, 2, timeout=20)
+        await client.call(notes, 2, timeout=60)
     assert begun == [2]
 
 
@@ -201,7 +201,7 @@ async def test_a_handler_that_takes_too_long_fails(client: corvo.Client, queue: 
 
     async with corvo.Worker(client, [slow]):
         with pytest.raises(corvo.JobFailedError, match="longer than its handler_timeout"):
-            await client.call(slow, None, timeout=20)
+            await client.call(slow, None, timeout=60)
 
 
 async def test_a_rule_decides_about_a_handler_that_takes_too_long(client: corvo.Client, queue: str) -> None:
@@ -215,7 +215,7 @@ async def test_a_rule_decides_about_a_handler_that_takes_too_long(client: corvo.
 
     async with corvo.Worker(client, [slow]):
         added = await client.enqueue(slow, None)
-        assert (await client.finished(added.id, timeout=20)).state == "cancelled"
+        assert (await client.finished(added.id, timeout=60)).state == "cancelled"
 
 
 async def test_a_handler_goes_on_after_the_step_that_ended_its_job(
@@ -267,7 +267,7 @@ async def test_a_step_completes_the_job_and_adds_others(client: corvo.Client, qu
 
     async with corvo.Worker(client, [split]):
         added = await client.enqueue(split, [1, 2, 3])
-        assert (await client.finished(added.id, timeout=20)).result == 3
+        assert (await client.finished(added.id, timeout=60)).result == 3
     assert (await client.batches.children(added.id)).total == 3
 
 
@@ -284,7 +284,7 @@ async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -
 
     worker = corvo.Worker(client, [double]).use(plus_one).use(times_ten)
     async with worker:
-        assert await client.call(double, 1, timeout=20) == 21
+        assert await client.call(double, 1, timeout=60) == 21
 
 
 async def test_an_outcome_that_cannot_be_sent_fails_the_attempt(client: corvo.Client, queue: str) -> None:
@@ -294,7 +294,7 @@ async def test_an_outcome_that_cannot_be_sent_fails_the_attempt(client: corvo.Cl
 
     async with corvo.Worker(client, [saves_a_set]):
         with pytest.raises(corvo.JobFailedError, match="checkpoint"):
-            await client.call(saves_a_set, None, timeout=20)
+            await client.call(saves_a_set, None, timeout=60)
 
 
 async def test_a_handler_that_exits_fails_and_its_worker_goes_on(client: corvo.Client, queue: str) -> None:
@@ -305,8 +305,8 @@ async def test_a_handler_that_exits_fails_and_its_worker_goes_on(client: corvo.C
 
     async with corvo.Worker(client, [exits]):
         with pytest.raises(corvo.JobFailedError, match="SystemExit: 3"):
-            await client.call(exits, 3, timeout=20)
-        await client.call(exits, 0, timeout=20)
+            await client.call(exits, 3, timeout=60)
+        await client.call(exits, 0, timeout=60)
 
 
 def _leased(queue: str, fence: int) -> pb.LifecycleStreamResponse:

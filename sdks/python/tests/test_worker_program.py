@@ -36,18 +36,18 @@ async def running(server: RealServer, queue: str, **variables: str) -> AsyncIter
     finally:
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
-        await asyncio.wait_for(process.communicate(), 20)
+        await asyncio.wait_for(process.communicate(), 60)
 
 
 async def line_of(worker: Process) -> bytes:
     """Empty: the worker and all that it started have ended."""
     assert worker.stdout
-    return await asyncio.wait_for(worker.stdout.readline(), 20)
+    return await asyncio.wait_for(worker.stdout.readline(), 60)
 
 
 async def test_handlers_can_use_multiprocessing(client: corvo.Client, worker: Process, queue: str) -> None:
     for place in ("thread", "process"):
-        assert await client.call(f"{queue}-{place}", None, max_attempts=1, timeout=20) == [10, -signal.SIGTERM]
+        assert await client.call(f"{queue}-{place}", None, max_attempts=1, timeout=60) == [10, -signal.SIGTERM]
 
 
 async def test_processes_end_with_a_killed_worker(client: corvo.Client, worker: Process, queue: str) -> None:
@@ -59,7 +59,7 @@ async def test_processes_end_with_a_killed_worker(client: corvo.Client, worker: 
 
 async def test_a_crash_is_noticed_although_children_live(client: corvo.Client, worker: Process, queue: str) -> None:
     with pytest.raises(corvo.JobFailedError, match="exit code 7"):
-        await client.call(f"{queue}-crashes", None, max_attempts=1, timeout=20)
+        await client.call(f"{queue}-crashes", None, max_attempts=1, timeout=60)
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
@@ -71,7 +71,7 @@ async def test_a_repeated_signal_ends_the_process_only_after_a_second(
     first = time.monotonic()
     worker.send_signal(number)
     assert await line_of(worker) == b"stopping\n"
-    async with asyncio.timeout(20):
+    async with asyncio.timeout(60):
         while worker.returncode is None:
             with suppress(ProcessLookupError):
                 os.kill(worker.pid, number)
@@ -85,7 +85,7 @@ async def test_a_signal_to_a_process_that_still_imports_costs_no_attempt(
     client: corvo.Client, server: RealServer, queue: str, number: int
 ) -> None:
     async with running(server, queue, SIGNAL_AT_IMPORT=str(int(number))):
-        releases = await client.call(f"{queue}-asks", None, max_attempts=1, timeout=20)
+        releases = await client.call(f"{queue}-asks", None, max_attempts=1, timeout=60)
     assert releases == (1 if number == signal.SIGTERM else 0)
 
 
@@ -103,10 +103,10 @@ async def test_an_exit_fails_only_its_attempt(
     other = await client.enqueue(f"{queue}-outlasts", None, max_attempts=1)
     assert await line_of(worker) == b"started\n"
     with pytest.raises(corvo.JobFailedError, match=stored):
-        await client.call(f"{queue}-{kind}", how, max_attempts=1, timeout=20)
-    assert await client.call(f"{queue}-exits", "not", timeout=20) == "alive"
+        await client.call(f"{queue}-{kind}", how, max_attempts=1, timeout=60)
+    assert await client.call(f"{queue}-exits", "not", timeout=60) == "alive"
     worker.send_signal(signal.SIGUSR1)
-    assert (await client.finished(other.id, timeout=20)).state == "completed"
+    assert (await client.finished(other.id, timeout=60)).state == "completed"
 
 
 async def test_an_interrupt_on_the_loop_ends_the_worker_after_its_other_jobs(
@@ -115,7 +115,7 @@ async def test_an_interrupt_on_the_loop_ends_the_worker_after_its_other_jobs(
     other = await client.enqueue(f"{queue}-outlasts", None, max_attempts=1)
     assert await line_of(worker) == b"started\n"
     with pytest.raises(corvo.JobFailedError, match="KeyboardInterrupt"):
-        await client.call(f"{queue}-exits", "interrupt", max_attempts=1, timeout=20)
+        await client.call(f"{queue}-exits", "interrupt", max_attempts=1, timeout=60)
     worker.send_signal(signal.SIGUSR1)
-    assert (await client.finished(other.id, timeout=20)).state == "completed"
-    assert await asyncio.wait_for(worker.wait(), 20) == -signal.SIGINT
+    assert (await client.finished(other.id, timeout=60)).state == "completed"
+    assert await asyncio.wait_for(worker.wait(), 60) == -signal.SIGINT

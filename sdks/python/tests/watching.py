@@ -25,7 +25,7 @@ class Events(list[WorkerEvent]):
         return list(types.values())
 
 
-async def until(condition, seconds: float = 20) -> None:
+async def until(condition, seconds: float = 60) -> None:
     async with asyncio.timeout(seconds):
         while not condition():
             await asyncio.sleep(0.005)

@@ -1,13 +1,13 @@
 import { cpSync } from "node:fs";
 import { delimiter, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { environment, prepare as python, here as sdk } from "../../../../sdks/python/environment.mjs";
+import { bytecodeCache, environment, prepare as python, here as sdk } from "../../../../sdks/python/environment.mjs";
 
 /** See ../../DRIVER.md. */
 export async function prepare(patch) {
-  const { CORVO_BIN, PYTHONPATH, PYTHONPYCACHEPREFIX } = environment();
+  const { CORVO_BIN, PYTHONPATH } = environment();
   const program = fileURLToPath(new URL("driver.py", import.meta.url));
-  const env = { CORVO_BIN, PYTHONPATH, PYTHONPYCACHEPREFIX };
+  const env = { CORVO_BIN, PYTHONPATH, ...bytecodeCache };
   if (patch) {
     env.PYTHONPATH = patchedCopy(patch) + delimiter + PYTHONPATH;
     env.PYTHONDONTWRITEBYTECODE = "1"; // the cache would keep it after the copy is gone
