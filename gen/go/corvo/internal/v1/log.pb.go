@@ -633,9 +633,8 @@ type Command struct {
 	Verb Verb `protobuf:"varint,1,opt,name=verb,proto3,enum=corvo.internal.v1.Verb" json:"verb,omitempty"`
 	// Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
 	// has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
-	// 32 = the response of a fetch leaves out what a job has in common with the one before it; 64 = the
-	// server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job holds
-	// the unique key of its job, in another shard.
+	// 64 = the server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job
+	// holds the unique key of its job, in another shard.
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Namespace; empty: `default`.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
