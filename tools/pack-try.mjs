@@ -1,7 +1,7 @@
 // Does with the packages what their READMEs say, word for word, in empty folders.
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -39,9 +39,6 @@ async function installServer(cwd, packages, wanted = /^corvo-cli-/) {
   const archives = readdirSync(packages).filter((name) => wanted.test(name));
   const flags = ["--no-fund", "--no-audit", "--ignore-scripts"];
   await run("npm", ["install", ...flags, ...archives.map((name) => join(packages, name))], { cwd });
-  // The one script that matters downloads or compiles SQLite, which can take minutes. This checkout has done it.
-  const native = "node_modules/better-sqlite3/build";
-  cpSync(join(root, native), join(cwd, native), { recursive: true });
 }
 
 async function startServer(cwd) {
