@@ -1,8 +1,9 @@
 // The name of a test file decides how it runs:
 //
-//   NAME.test.ts            shares a process and its loaded modules with other test files
+//   NAME.test.ts            shares a process and its loaded modules with other test files of its package
 //   NAME.isolated.test.ts   gets its own process, because it measures or changes something of the whole process
 //   NAME.proof.test.ts      runs only in `npm run prove`
+import { globSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { proofSeconds, proving } from "./tools/scale.js";
@@ -11,8 +12,36 @@ import { goTestEnvironment } from "./tools/toolchain.mjs";
 if (Number.parseInt(process.versions.node, 10) < 24)
   throw new Error(`The tests need Node 24, but this is Node ${process.versions.node}. Run them with npx vitest.`);
 
-const testFiles = (suffix: string): string[] => [`{conformance,packages,sdks,server,tools}/**/*${suffix}.test.ts`];
-const excluded = ["**/node_modules/**", "**/dist/**", ...(proving ? [] : testFiles(".proof"))];
+const testFiles = globSync("{conformance,packages,sdks,server,tools}/**/*.test.ts", {
+  cwd: import.meta.dirname,
+  exclude: ["**/node_modules", "**/dist"],
+})
+  .filter((file) => proving || !file.endsWith(".proof.test.ts"))
+  .sort();
+
+/**
+ * Node never frees a module, so a process keeps the stopped servers of all files that it has run. With a heap of
+ * gigabytes, tests took three times as long. Vitest starts new processes for each project, so projects are kept small.
+ */
+const filesPerProjectMax = 45;
+
+function projects() {
+  const packageName = (file: string): string => /^(?:packages\/)?([^/]+)/.exec(file)![1];
+  const groups = Map.groupBy(testFiles, (file) =>
+    file.endsWith(".isolated.test.ts") ? "isolated" : packageName(file),
+  );
+  return [...groups].flatMap(([group, files]) => {
+    const count = Math.ceil(files.length / filesPerProjectMax);
+    return Array.from({ length: count }, (_, part) => ({
+      extends: true as const,
+      test: {
+        name: count === 1 ? group : `${group} ${part + 1}`,
+        include: files.filter((_, index) => index % count === part),
+        isolate: group === "isolated",
+      },
+    }));
+  });
+}
 
 /** The limit only ends a test that hangs. No test may depend on it. */
 const timeoutMs = 120_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
@@ -32,17 +61,6 @@ export default defineConfig({
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)),
     },
     maxWorkers: 2,
-    projects: [
-      { extends: true, test: { name: "isolated", include: testFiles(".isolated"), exclude: excluded } },
-      {
-        extends: true,
-        test: {
-          name: "shared",
-          isolate: false,
-          include: testFiles(""),
-          exclude: [...excluded, ...testFiles(".isolated")],
-        },
-      },
-    ],
+    projects: projects(),
   },
 });
