@@ -60,7 +60,8 @@ export default defineConfig({
       ...goTestEnvironment,
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)),
     },
-    maxWorkers: 2,
+    // Tests of real processes often wait, so three workers keep two cores busy.
+    maxWorkers: 3,
     projects: projects(),
   },
 });
