@@ -74,6 +74,8 @@ test("a single node with a shortened log refuses to start, and says what is miss
   const [error, hint] = again.lines.slice(-2);
   expect(error).toMatch(new RegExp(`^error: log/0000000001.seg.* has only ${size} of its \\d+ bytes, so records from`));
   expect(hint).toMatch(/^hint: /);
+  const accepting = await serve({ ...withoutSearch, durable: "false" }, server.dir);
+  expect(accepting.lines).toContainEqual(expect.stringMatching(/are lost and may have been acknowledged/));
 });
 
 test("a node with a shortened log does not elect a leader that lacks its jobs, and the intact node brings them back", async () => {

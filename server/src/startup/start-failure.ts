@@ -123,6 +123,9 @@ function ofContent({ name, message }: Error, dataDir: string): StartFailure | un
     };
   if (/--raft-shards/.test(message)) return { message, hint: `the number of shards never changes; or ${anotherPlace}` };
   if (/--durable=false/.test(message))
-    return { message, hint: "restore a backup, or continue without the lost data: corvo server --durable=false, once" };
+    return {
+      message,
+      hint: `copy ${dataDir}, then restore a backup, or continue without the lost data: corvo server --durable=false, once`,
+    };
   return { message, hint: checkHint(dataDir) };
 }

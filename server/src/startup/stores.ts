@@ -80,8 +80,12 @@ async function openFiles(
     last_index: lastIndex,
     ...(!fresh && { clean_stop: sealed }),
   });
+  // With --durable=false, the start also removes a damaged end, and responses do not wait for the disk.
+  const cutMessage = options.durable
+    ? "removed a torn last record of the log, which was never acknowledged"
+    : `removed the damaged end of the log; entries after ${lastIndex} are lost and may have been acknowledged`;
   if (cut)
-    log.warn("removed a torn last record of the log, which was never acknowledged", {
+    log.warn(cutMessage, {
       segment: cut.segment,
       offset: cut.offset,
       bytes: cut.bytes,
