@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { smallFilesEnv } from "../server/test/small-files.js";
@@ -72,4 +73,18 @@ test("the scripts and bin/corvo run on the pinned Node, whichever Node is on the
   expect(output("tools/node", "--version")).toBe(`v${devDependencies.node}\n`);
   expect(output("bin/corvo", "version")).toMatch(/^corvo \d/);
   expect(output("bin/codeq", "--help")).toContain("codeq");
+});
+
+test("SIGTERM during the installation stops the installer", async () => {
+  mkdirSync(data, { recursive: true });
+  const installer = 'process.on("SIGTERM", () => (console.log("stopped"), process.exit())); console.log("started")';
+  const script = `#!/bin/sh\nexec "${process.execPath}" -e '${installer}; setTimeout(() => {}, 60000)'\n`;
+  writeFileSync(join(data, "node"), script, { mode: 0o755 });
+  const wrapper = spawn(join(root, "tools/node"), ["--version"], { env: { PATH: `${data}:${process.env.PATH}` } });
+  const lines: string[] = [];
+  for await (const line of createInterface({ input: wrapper.stdout })) {
+    lines.push(line);
+    wrapper.kill("SIGTERM");
+  }
+  expect(lines).toEqual(["started", "stopped"]);
 });
