@@ -111,7 +111,7 @@ describe("a start that fails says why and ends", () => {
     writeFileSync(segment, readFileSync(segment).fill(0, 8192));
     expect(await failedStart({}, dir)).toEqual({
       message: expect.stringMatching(/^log: it ends at index \d+, but a snapshot contains entries up to \d+: /),
-      hint: expect.stringMatching(/^restore a backup, or continue without/),
+      hint: expect.stringMatching(/^copy .+, then restore a backup, or continue without/),
     });
     const lossy = await serve({ durable: "false" }, dir);
     expect(lossy.lines.join("\n")).toContain("the end of the log is missing; continuing from the snapshot");
