@@ -18,9 +18,9 @@ test("the benchmark of each SDK adds jobs, does them, and says how fast", async 
     const measure = (what: string, jobs: number) =>
       outputOf(program, [what, String(jobs)], { CORVO_SERVER: server.url, BENCH_PAYLOAD: '{"data":"x"}' });
     try {
-      expect(await measure("enqueue", 100)).toEqual(rate);
+      expect(await measure("enqueue", 1000)).toEqual(rate);
       const queues = await fetch(`${server.url}/api/v1/queues`).then((response) => response.json());
-      expect(queues).toMatchObject([{ name: "bench.enqueue", pending: 100 }]);
+      expect(queues).toMatchObject([{ name: "bench.enqueue", pending: 1000 }]);
       const jobs = Array.from({ length: 100 }, () => ({ queue: "bench.worker", payload: {} }));
       const headers = { "content-type": "application/json" };
       const added = { method: "POST", headers, body: JSON.stringify({ jobs }) };
