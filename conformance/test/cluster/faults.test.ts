@@ -9,7 +9,7 @@ import { examine, load, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import { availableFaults, type Fault, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
-import { settled, until } from "./nodes.js";
+import { type ClusterNode, settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
 import { healed, inTime, shuffled, strikeMsMax, threeNodes } from "./under-faults.js";
 
@@ -24,6 +24,21 @@ const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 async function served(history: History, jobs: number): Promise<void> {
   const wanted = history.jobs.size + jobs;
   await until(async () => history.jobs.size >= wanted || history.faults.length > 0);
+}
+
+/** Says what the clients wait for and what the nodes report, which tells a stuck cluster from stuck clients. */
+async function describeStall(nodes: readonly ClusterNode[], history: History): Promise<string> {
+  const reports = await Promise.all(
+    nodes.map(async (node) => {
+      const queues = await fetch(`${node.url}/api/v1/queues`, { signal: AbortSignal.timeout(10_000) }).then(
+        (response) => response.text(),
+        String,
+      );
+      return `${node.url}: ${JSON.stringify(await node.status())} ${queues}`;
+    }),
+  );
+  const clients = `${history.open.size} jobs are unfinished, and ${history.unknown.size} enqueues have no response.`;
+  return ["The cluster acknowledges no new jobs.", clients, ...reports].join("\n");
 }
 
 /** Completes the remaining jobs. */
@@ -66,7 +81,9 @@ async function runCluster(
   const struck: Fault[] = [];
   for (const fault of plan) {
     pace.full();
-    await inTime("jobs are added", nodes, served(history, 10 + random() * 20));
+    await inTime("jobs are added", nodes, served(history, 10 + random() * 20)).catch(async (cause) => {
+      throw new Error(await describeStall(nodes, history), { cause });
+    });
     const what = await inTime(fault, nodes, strike(fault, nodes, random, history, pace), strikeMsMax);
     pace.slowSoon();
     const overMs = performance.now();
