@@ -21,8 +21,8 @@ Usage: npm run demo -- [flags]
   --nodes N     1, or a cluster of 3 or 5 servers, whose leader is killed each time (default: 1)
   -h, --help    this text
 
-After each kill, the line of progress shows how long it took until a write was acknowledged again. One server takes under two minutes on two
-cores and is given up after 110 s, a cluster after 10 minutes. The servers listen on free ports of this machine; their data lie in the folder for
+After each kill, the line of progress shows how long it took until a write was acknowledged again. The demo takes a few minutes on two
+cores, and gives up if no job is completed for a minute. The servers listen on free ports of this machine; their data lie in the folder for
 temporary files and are removed at the end. Exit code 0: nothing lost, nothing accepted twice, the reports are the same.
 `;
 
@@ -92,21 +92,22 @@ async function demo(values) {
 
 /** Shows the progress until all jobs are completed. */
 async function watch(run, client, producer, progress) {
-  const secondsMax = run.count === 1 ? 110 : 600;
+  let lastProgress = { completed: 0, seconds: 0 };
   while (run.completed < run.jobs) {
     await delay(100);
     const queues = await client.queues().catch(() => []);
     run.completed = Math.max(run.completed, Number(queues.find(({ name }) => name === queue)?.completed ?? 0));
     progress.show({ ...run, acknowledged: producer.acknowledged });
-    if (progress.seconds > secondsMax)
-      throw new Error(`after ${secondsMax} s only ${run.completed} of ${run.jobs} jobs are completed`);
+    if (run.completed > lastProgress.completed) lastProgress = { completed: run.completed, seconds: progress.seconds };
+    if (progress.seconds - lastProgress.seconds > 60)
+      throw new Error(`no job was completed for a minute, after ${run.completed} of ${run.jobs}`);
   }
 }
 
 /** Kills the leader when a quarter, half and three quarters of the jobs are completed. */
 async function killLeaders(run, nodes) {
   for (let i = 1; i <= killsWanted; i++) {
-    while (run.completed <= (run.jobs * i) / (killsWanted + 1)) await delay(20);
+    while (run.completed <= (run.jobs * i) / (killsWanted + 1)) await delay(20, undefined, { ref: false });
     const killed = await nodes.killLeader();
     const startMs = performance.now();
     if (run.count === 1) await nodes.restart(killed);
