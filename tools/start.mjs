@@ -10,7 +10,7 @@ Examples:
   npm start
   npm start -- --bind 127.0.0.1:9090 --data-dir /var/lib/corvo
 
-The first start takes about a minute. To list the flags, run bin/corvo server --help.
+The first start takes a minute or two. To list the flags, run bin/corvo server --help.
 `;
 
 main(
