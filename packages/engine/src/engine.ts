@@ -1,24 +1,18 @@
 import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
-import { sendCosts } from "./budget/spend.js";
 import { dryRun } from "./dry-run.js";
-import { type KeyUse, useOfKey } from "./idempotency-key.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
 import { reachLevel } from "./level.js";
 import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
-import { agreeWithShards, type ShardMarks, shardMarks } from "./notes/agree.js";
-import { keyEpoch, otherKeyEpoch } from "./notes/key-epoch.js";
-import { hasLentKeys, keysReturned } from "./notes/lent-keys.js";
-import { ReadsForOtherShards } from "./reads/for-other-shards.js";
+import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
-import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
-import { FinishedLinks } from "./snapshot/split-finished.js";
+import { type Holdings, holdingsOf, keepOwnPart, planSplit, reconcile, type SplitPlan } from "./snapshot/split.js";
 import { type Command, textOf } from "./state/command.js";
 import { workOfCommand } from "./state/command-work.js";
-import { quotaOfNewQueue, tooManyNamespaces } from "./state/resolve.js";
+import { tooManyNamespaces } from "./state/resolve.js";
 import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
 import {
@@ -32,6 +26,7 @@ import {
 } from "./state/tenant.js";
 import { TextCache } from "./state/text-cache.js";
 import { stepClock } from "./step-clock.js";
+import type { ArchivePlace } from "./tables/archive.js";
 import { Hashed } from "./tables/rolling-hash.js";
 import { addFollowersOfSweep, runContinuations } from "./transitions/run-continuations.js";
 import { run } from "./verbs.js";
@@ -77,7 +72,7 @@ interface CommandToTry {
  * Decides what happens to every job: a function of the state and the next log entry, without clock, randomness,
  * promises or I/O. Two replicas that apply the same entries in the same order have exactly the same state.
  */
-export class Engine extends ReadsForOtherShards {
+export class Engine extends Reads {
   private readonly reader = new EntryReader();
   private readonly repeated = new RepeatedFetches();
   private readonly memory = new RequestKeys();
@@ -225,7 +220,6 @@ export class Engine extends ReadsForOtherShards {
         s.granted = fetches(one.verb) ? 1 : 0;
         return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(c, known) : reused();
       }
-      if (one.keyEpoch !== 0 && one.keyEpoch !== keyEpoch(s)) return otherKeyEpoch;
       s.answering ||= remember;
       const eventsBefore = s.events.lastSeq;
       refusal = run(s, c, servingBeforeMs);
@@ -234,7 +228,6 @@ export class Engine extends ReadsForOtherShards {
     } catch (cause) {
       refusal = badMessage(cause);
     }
-    sendCosts(s);
     if (refusal !== undefined) return refusal;
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
     if (remember && !empty) memory.keep(s, one.buf, one.requestHashStart);
@@ -280,69 +273,24 @@ export class Engine extends ReadsForOtherShards {
     s.hash.keep(s.appliedIndex);
   }
 
-  /** See `notes/key-epoch.ts`. */
-  get keyEpoch(): number {
-    return keyEpoch(this.state);
+  /** For a restore or recovery: what the engine with the list of namespaces must learn from this one. */
+  get holdings(): Holdings {
+    return holdingsOf(this.state);
   }
 
-  /** The last use of an idempotency key that this shard knows. It may have ended. */
-  useOfKey(namespace: string, key: Uint8Array): KeyUse | undefined {
-    return useOfKey(this.state, tenantNamed(this.state, 0, namespace).namespace, key);
+  /** See `reconcile` in `snapshot/split.ts`. Call it before the node serves. */
+  reconcile(all: readonly Holdings[]): void {
+    reconcile(this.state, all);
   }
 
-  /** Why the namespace can have no further queue in this shard. Undefined also if the queue exists or the caller may not name it. */
-  quotaOfNewQueue(caller: Pick<CommandToTry, "flags" | "namespace" | "queueScope">, name: string): Refusal | undefined {
-    const s = this.state;
-    s.tenant = tenantNamed(s, caller.flags, caller.namespace, caller.queueScope);
-    const refusal = quotaOfNewQueue(s, encoder.encode(name));
-    s.tenant = everyTenant;
-    return refusal;
+  /** Prepares this server's state for a split into `parts` by namespace. See `snapshot/split.ts` for the steps. */
+  planSplit(parts: number): SplitPlan {
+    return planSplit(this.state, parts);
   }
 
-  /** True while jobs of other shards hold unique keys of this one. */
-  get hasLentKeys(): boolean {
-    return hasLentKeys(this.state);
-  }
-
-  /** Rises with each note of this shard that frees a unique key. */
-  get keysReturned(): number {
-    return keysReturned(this.state);
-  }
-
-  get shardMarks(): ShardMarks {
-    return shardMarks(this.state);
-  }
-
-  /** Call it with the `shardMarks` of all shards if their states may be from different moments, before the node serves. */
-  agreeWithShards(all: readonly ShardMarks[]): void {
-    agreeWithShards(this.state, all);
-  }
-
-  /** Frees at once what was cleared or destroyed, and does what follows from it. */
-  settle(): void {
-    const s = this.state;
-    while (s.garbage.rows > 0 || s.garbage.dying.length > 0) {
-      s.garbage.sweep(s, sweepJobsMax);
-      addFollowersOfSweep(s);
-    }
-  }
-
-  /** For the division of this server, which must be settled. The caller adds all its finished jobs. */
-  finishedLinks(shards: number): FinishedLinks {
-    return new FinishedLinks(this.state, shards);
-  }
-
-  /**
-   * Makes one shard of several of the state of a whole server, which must be settled. Afterwards, `adopt` adds its
-   * finished jobs again.
-   */
-  keepOwnPart(finished: FinishedLinks): void {
-    keepOwnPart(this.state, finished);
-  }
-
-  /** Adds a finished job, if its queue is in this shard. `record`: a valid one from the archive of the whole server. */
-  adopt(record: Uint8Array): void {
-    adoptRecord(this.state, record);
+  /** Turns a copy of the prepared state into one part. Call the result with each valid record of the whole archive. */
+  keepOwnPart(plan: SplitPlan): (record: Uint8Array, place: ArchivePlace) => void {
+    return keepOwnPart(this.state, plan);
   }
 
   /** Call it once after a restore without archive, before the node serves. Drops all finished jobs. */

@@ -1,11 +1,10 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { CopyKeysCommandReader, KeyCopyReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
-import { type Command, textOf } from "./state/command.js";
+import { textOf } from "./state/command.js";
 import { writtenNameFor } from "./state/shown-names.js";
 import type { State } from "./state/state.js";
-import { numberedNamespace, tenantOf, unknownNamespace } from "./state/tenant.js";
+import { tenantOf } from "./state/tenant.js";
 import { Hashed } from "./tables/rolling-hash.js";
 
 /**
@@ -71,41 +70,11 @@ interface Answer {
 export function takeIdempotencyKey(s: State, job: Answer, namespace: number, r: EnqueueRequestReader): void {
   if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return;
   const key = s.tenant.inScope === undefined ? keyOf(r) : keyInQueue(s, namespace, r);
-  putKey(s, namespace, key, job, s.logTimeMs + keepMs);
-}
-
-function putKey(s: State, namespace: number, key: Uint8Array, job: Answer, untilMs: number): void {
   const before = s.locks.find(ofNamespace(namespace), key, 0, key.length);
   if (before !== -1) s.locks.remove(before);
   const { seq, createdMs } = job;
   const scope = { serial: ofNamespace(namespace), namespace };
   const lock = s.locks.add(scope, key, 0, key.length, seq, createdMs);
-  s.locks.keepUntil(lock, untilMs);
+  s.locks.keepUntil(lock, s.logTimeMs + keepMs);
   s.hash.mix(Hashed.idempotencyKey, seq, s.logTimeMs);
-}
-
-/** The job that has a key, and until when. */
-export interface KeyUse extends Answer {
-  untilMs: number;
-}
-
-export function useOfKey({ locks }: State, namespace: number, key: Uint8Array): KeyUse | undefined {
-  const lock = namespace === unknownNamespace ? -1 : locks.find(ofNamespace(namespace), key, 0, key.length);
-  if (lock === -1) return undefined;
-  return { seq: locks.seq(lock), createdMs: locks.createdMs(lock), untilMs: locks.untilMs(lock) };
-}
-
-const copies = new CopyKeysCommandReader();
-const copy = new KeyCopyReader();
-
-/** Takes keys that jobs of other shards have. A late or repeated copy changes nothing. */
-export function copyKeys(s: State, c: Command): void {
-  const { keysCount, keysStart, keysEnd } = copies.read(c.buf, c.start, c.end);
-  for (let i = 0; i < keysCount; i++) {
-    const r = copy.read(c.buf, keysStart[i], keysEnd[i]);
-    const namespace = numberedNamespace(s, r.buf, r.namespaceStart, r.namespaceEnd);
-    const key = r.buf.subarray(r.nameStart, r.nameEnd);
-    if (namespace === unknownNamespace || key.length === 0) continue;
-    if (r.untilMs > (useOfKey(s, namespace, key)?.untilMs ?? 0)) putKey(s, namespace, key, r, r.untilMs);
-  }
 }

@@ -1,11 +1,7 @@
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { EnqueueRequestReader, encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, formatJobId, type Refusal, refuse } from "@corvo/protocol";
-import { NoteKind } from "./notes/kinds.js";
-import { returnKey, sendKeyNote } from "./notes/lent-keys.js";
-import { shardOfFullName } from "./notes/shard-of.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId, type Refusal, refuse } from "@corvo/protocol";
 import { textOf } from "./state/command.js";
-import { findQueueByFullName, findQueueOf, fullNameOf, isVisible, keptJob } from "./state/resolve.js";
+import { findQueueByFullName, findQueueOf, isVisible, keptJob } from "./state/resolve.js";
 import type { State } from "./state/state.js";
 import { tenantOf } from "./state/tenant.js";
 import type { Queue } from "./tables/queues.js";
@@ -13,25 +9,16 @@ import { Hashed } from "./tables/rolling-hash.js";
 
 /**
  * A live job holds its unique key. After its completion, it keeps the key for its `unique_period`, if it has one. The
- * key belongs to the queue to which the job was added, also if the job is moved. For other shards, see `notes/lent-keys.ts`.
+ * key belongs to the queue to which the job was added, also if the job is moved.
  */
 
 const request = new EnqueueRequestReader();
-const encoder = new TextEncoder();
 
 /** The lock that holds the key of the request. -1: it has no key, or the key is free. */
 export function heldLock(s: State, queue: Queue, r: EnqueueRequestReader): number {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return -1;
   const lock = s.locks.find(queue.serial, r.buf, r.uniqueKeyStart, r.uniqueKeyEnd);
   return lock !== -1 && isHeld(s, lock) ? lock : -1;
-}
-
-/** ID of the job that holds a key of the queue that a namespace calls so. Undefined: the key is free. */
-export function holderOfKey(s: State, namespace: number, queueName: string, uniqueKey: string): string | undefined {
-  const [name, key] = [encoder.encode(queueName), encoder.encode(uniqueKey)];
-  const queue = findQueueOf(s, tenantOf(namespace), name, 0, name.length);
-  const lock = queue === undefined ? -1 : s.locks.find(queue.serial, key, 0, key.length);
-  return lock !== -1 && isHeld(s, lock) ? formatJobId(s.locks.createdMs(lock), s.locks.seq(lock)) : undefined;
 }
 
 function isHeld(s: State, lock: number): boolean {
@@ -53,9 +40,7 @@ export function takeKey(s: State, row: number, queue: Queue, r: EnqueueRequestRe
 /** Releases the key of a job that ends, if it still holds it. */
 export function releaseKey(s: State, row: number): void {
   const lock = s.jobs.lock(row);
-  if (lock === -1) return;
-  if (lock < 0) returnKey(s, row, 0);
-  else if (isOf(s, lock, s.jobs.seq(row))) s.locks.remove(lock);
+  if (lock !== -1 && isOf(s, lock, s.jobs.seq(row))) s.locks.remove(lock);
 }
 
 /** Keeps the key of a completed job for its `unique_period`. Call it before the job ends. */
@@ -66,7 +51,6 @@ export function keepKey(s: State, row: number): void {
   const start = s.arena.start(address);
   const { uniquePeriod } = request.read(s.arena.memory(address), start, start + s.arena.length(address));
   if (uniquePeriod <= 0) return;
-  if (lock < 0) return returnKey(s, row, uniquePeriod * 1000);
   const untilMs = Math.min(s.logTimeMs + uniquePeriod * 1000, Number.MAX_SAFE_INTEGER);
   s.locks.keepUntil(lock, untilMs);
   s.jobs.keep(row);
@@ -92,8 +76,6 @@ function firstQueue(s: State, job: FinishedJob, r: EnqueueRequestReader): Queue 
 
 /** Why a finished job cannot run again: another job holds its key. */
 export function keyRefusal(s: State, job: FinishedJob, id: string, done: string): Refusal | undefined {
-  if ((s.command.flags & commandFlags.keyHeld) !== 0)
-    return refuse("ALREADY_EXISTS", `job "${id}" cannot be ${done}: another job has its unique key`);
   const r = request.read(job.buf, job.requestStart, job.requestEnd);
   const queue = firstQueue(s, job, r);
   const lock = queue === undefined ? -1 : heldLock(s, queue, r);
@@ -108,33 +90,9 @@ export function releaseFinishedKey(s: State, job: FinishedJob): void {
   const r = request.read(job.buf, job.requestStart, job.requestEnd);
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return;
   const queue = firstQueue(s, job, r);
-  if (queue !== undefined) dropKey(s, queue, job.seq, r);
-  else if (s.shards > 1 && r.uniquePeriod > 0) dropKeyElsewhere(s, job, r);
-}
-
-function dropKey(s: State, queue: Queue, seq: number, r: EnqueueRequestReader): void {
+  if (queue === undefined) return;
   const lock = s.locks.find(queue.serial, r.buf, r.uniqueKeyStart, r.uniqueKeyEnd);
-  if (lock !== -1 && isOf(s, lock, seq)) s.locks.remove(lock);
-}
-
-function dropKeyElsewhere(s: State, job: FinishedJob, r: EnqueueRequestReader): void {
-  const { namespace } = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
-  const shard = shardOfFullName(s, fullNameOf(s, namespace, r.buf, r.queueStart, r.queueEnd));
-  const w = new Writer(256);
-  const queue = textOf(r.buf, r.queueStart, r.queueEnd);
-  encodeEnqueueRequest(w, { queue, uniqueKey: textOf(r.buf, r.uniqueKeyStart, r.uniqueKeyEnd) });
-  sendKeyNote(s, shard, {
-    kind: NoteKind.dropKey,
-    namespace: s.namespaceNames[namespace],
-    seq: job.seq,
-    request: w.copy(),
-  });
-}
-
-/** Another shard has deleted a finished job that was added with this request. */
-export function dropKeptKey(s: State, seq: number, r: EnqueueRequestReader): void {
-  const queue = findQueueOf(s, s.tenant, r.buf, r.queueStart, r.queueEnd);
-  if (queue !== undefined && keptJob(s, seq) === -1) dropKey(s, queue, seq, r);
+  if (lock !== -1 && isOf(s, lock, job.seq)) s.locks.remove(lock);
 }
 
 function isOf(s: State, lock: number, seq: number): boolean {

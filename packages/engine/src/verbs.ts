@@ -2,12 +2,10 @@ import { type Refusal, Verb } from "@corvo/protocol";
 import { deletePolicy, setPolicy } from "./agent/policies.js";
 import { authVerb } from "./auth/verbs.js";
 import { createBatch, sealBatch } from "./batch/batch.js";
-import { batchPart } from "./batch/parts.js";
 import { deleteBudget, setBudget } from "./budget/budget-set.js";
 import { bulkCancel, bulkChunk, bulkStart } from "./bulk/bulk.js";
 import { putDocument } from "./documents/put.js";
 import { setErrorGroup } from "./errors/set-error-group.js";
-import { copyKeys } from "./idempotency-key.js";
 import { approve } from "./job/approve.js";
 import { cancel } from "./job/cancel.js";
 import { changePriority } from "./job/change-priority.js";
@@ -24,9 +22,6 @@ import { stateHash } from "./leader/state-hash.js";
 import { tick } from "./leader/tick.js";
 import { removeMember } from "./members/remove-member.js";
 import { setMember } from "./members/set-member.js";
-import { applyNotes } from "./notes/apply.js";
-import { notesDelivered } from "./notes/delivered.js";
-import { beginKeyEpoch } from "./notes/key-epoch.js";
 import { clearQueue } from "./queue/clear.js";
 import { setConcurrency } from "./queue/concurrency.js";
 import { setDepthLimit } from "./queue/depth.js";
@@ -39,8 +34,8 @@ import { setThrottle } from "./queue/throttle.js";
 import { putSchedule } from "./schedule/put.js";
 import { scheduleSlots } from "./schedule/slots.js";
 import { deleteSchedule, pauseSchedule, resumeSchedule, runSchedule } from "./schedule/verbs.js";
-import { copySharedSettings } from "./settings/shared.js";
 import type { Command } from "./state/command.js";
+import { copyServerSettings } from "./state/server-settings.js";
 import type { State } from "./state/state.js";
 import { deleteWebhook } from "./webhook/delete.js";
 import { webhookDelivered } from "./webhook/delivered.js";
@@ -189,18 +184,10 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return setMember(s, c);
     case Verb.REMOVE_MEMBER:
       return void removeMember(s, c);
-    case Verb.NOTES:
-      return applyNotes(s, c);
-    case Verb.NOTES_DELIVERED:
-      return void notesDelivered(s, c);
-    case Verb.BATCH_PART:
-      return batchPart(s, c);
-    case Verb.KEY_EPOCH:
-      return beginKeyEpoch(s, c);
-    case Verb.COPY_KEYS:
-      return void copyKeys(s, c);
-    case Verb.SHARED_SETTINGS:
-      return void copySharedSettings(s, c);
+    case Verb.PLACE_NAMESPACE:
+      return undefined; // `Engine.apply` has numbered the namespace of the command, which also places it.
+    case Verb.SERVER_SETTINGS:
+      return copyServerSettings(s, c);
     default:
       return authVerb(s, c);
   }

@@ -1,19 +1,16 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
-import { encodeNotesCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { NoteSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { encodeDeleteBudgetRequest, encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
-  encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckBatchRequestSchema, FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits, nodeRequestIdPrefix, shardOfQueue, Verb } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { BulkOutcome } from "../src/bulk/bulk.js";
 import { budgetJobsMax, writtenBytesMax } from "../src/limits.js";
@@ -43,53 +40,6 @@ function active(bench: Bench, count: number, job: EnqueueRequestInit & { queue: 
 
 const countIn = (bench: Bench, ids: string[], state: number) =>
   ids.filter((id) => bench.job(id)!.state === state).length;
-
-test("a shard gets one note for a budget, however many costs a command has", () => {
-  const shards = [0, 1].map((shard) => new Bench({ shard, shards: 2 }));
-  const queues = [0, 1].map((shard) => [..."abcd"].find((name) => shardOfQueue(Buffer.from(name), 2) === shard)!);
-  const deliver = (source: number): void => {
-    const [{ first, notes }] = shards[source].engine.waitingNotes(1000);
-    shards[1 - source].apply(command(Verb.NOTES, encodeNotesCommand, { source, first, notes }));
-  };
-  const sums = (shard: number) =>
-    shards[shard].engine
-      .waitingNotes(1000)
-      .flatMap(({ notes }) => notes.map((note) => Number(fromBinary(NoteSchema, note).budget!.spentNanos) / 1e9));
-  const spend = (shard: number, jobs: number): void => {
-    const items = ids[shard].splice(0, jobs).map((jobId) => ({ jobId, usage: { costUsd: 1 } }));
-    shards[shard].apply(command(Verb.ACK_BATCH, encodeAckBatchRequest, { items }));
-  };
-  const ids = shards.map((bench, shard) => active(bench, 50, { queue: queues[shard] }));
-  shards[0].apply(budget(5));
-  deliver(0);
-  spend(1, 20);
-  spend(1, 30);
-  expect(sums(1)).toEqual([20, 30]);
-  deliver(1);
-  spend(0, 50);
-  // The first note made the copy.
-  expect(sums(0).filter((sum) => sum > 0)).toEqual([50, 100]);
-});
-
-test("a batch of another namespace waits for a chain that leaves the shard, and the next command adds its jobs", () => {
-  const bench = new Bench({ shard: 0, shards: 2 });
-  const [here, there] = [0, 1].map(
-    (shard) => [..."abcd"].find((name) => shardOfQueue(Buffer.from(name), 2) === shard)!,
-  );
-  const fetched = (queue = here) => fromBinary(FetchBatchResponseSchema, bench.apply(fetchAll(queue)).bytes!).jobs;
-  const chained = (queue: string, payloadJson: string) => ({
-    queue: here,
-    chain: { steps: [{ queue: here }, { queue, payloadJson }] },
-  });
-  const callbackQueue = ["acme::a", "acme::b"].find((name) => shardOfQueue(Buffer.from(name), 2) === 0);
-  const batch = { callbackQueue, callbackPayloadJson: '{"callback":1}' };
-  bench.apply(command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: [chained(there, "{}")], batch }));
-  bench.apply(command(Verb.ENQUEUE, encodeEnqueueRequest, chained(here, `{"step":"${"x".repeat(200)}"}`)));
-  bench.applyAll(fetched().map(({ jobId }) => command(Verb.ACK_BATCH, encodeAckBatchRequest, { items: [{ jobId }] })));
-  expect([...fetched(callbackQueue), ...fetched()].map(({ payloadJson }) => JSON.parse(payloadJson))).toMatchObject([
-    { step: expect.any(String) },
-  ]);
-});
 
 const large = JSON.stringify("x".repeat(250_000));
 const fitting = Math.ceil(writtenBytesMax / large.length);

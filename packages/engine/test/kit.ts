@@ -111,7 +111,7 @@ export class Bench {
   /** Prepares a request like the leader. */
   looked(given: CommandGiven): CommandGiven {
     const body = given.body ?? new Uint8Array(0);
-    const others = this.engine.dependencies(given.verb, body);
+    const others = this.engine.dependencies(given.verb, body, given.flags);
     if (others !== undefined) return this.wrapDependent(given, others);
     const seq = mayNeedArchive(given.verb) ? this.engine.needsArchive(body) : undefined;
     return seq === undefined ? given : this.wrap(given, seq);

@@ -117,23 +117,6 @@ test.each(["1", large])("a chain shows the newest job of each step, until it is 
   bench.engine.checkInvariants();
 });
 
-test("a large chain goes to the shard of its newest step, with its jobs", async () => {
-  const found = [];
-  for (const queue of ["q", "r"]) {
-    const whole = new Bench();
-    const [id] = add(whole, [first(large, queue)]);
-    for (const shard of [0, 1]) {
-      const part = await Object.assign(new Bench({ shard, shards: 2 }), { engine: whole.engine }).restored();
-      part.keepOwnPart(whole.engine.finishedLinks(2));
-      part.checkInvariants();
-      const hasJob = Object.assign(new Bench(), { engine: part }).job(id) !== undefined;
-      expect(part.chain("acme::c")?.steps[0].jobId).toBe(hasJob ? id : undefined);
-      if (hasJob) found.push(shard);
-    }
-  }
-  expect(found.sort()).toEqual([0, 1]);
-});
-
 const policy = (tagsJson: string, namespace = "acme") =>
   command(Verb.SET_POLICY, encodeSetApprovalPolicyRequest, { name: "p", tagsJson }, { namespace });
 

@@ -33,10 +33,11 @@ export const commandFlags = {
   allNamespaces: 8,
   /** It is left out if the commands before it were too much work for one entry. The leader then logs it again. */
   mayWait: 16,
-  /** The server has checked in all shards that the caller can see the jobs that it depends on. */
-  dependenciesSeen: 64,
-  /** Of an item of a bulk operation: another job holds the unique key of its job, in another shard. */
-  keyHeld: 128,
+  /**
+   * Replaces `allNamespaces` for an admin of `default` when the server has several shards. The caller reaches only
+   * `default`, but its webhooks and approval policies belong to the whole server.
+   */
+  confinedAdmin: 32,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */
@@ -53,8 +54,6 @@ export interface CommandInit {
   principal?: string;
   /** Queues that the caller's key is limited to. Empty: all. */
   queueScope?: string;
-  /** See `Command.key_epoch` in the proto. */
-  keyEpoch?: number;
   /** 16 bytes, if the request has a request ID. */
   requestHash?: Uint8Array;
   body?: Uint8Array;
@@ -96,7 +95,6 @@ export class EntryWriter {
     if (requestHash !== undefined) putBytes(w, CommandTag.requestHash, requestHash);
     if (body !== undefined && bodyBytes > 0) putBytes(w, CommandTag.body, body);
     if (queueScope !== "") putText(w, CommandTag.queueScope, queueScope);
-    if (command.keyEpoch) putUint32(w, CommandTag.keyEpoch, command.keyEpoch);
     endMessage(w, at);
     this.count++;
   }

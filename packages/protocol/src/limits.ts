@@ -49,8 +49,8 @@ export const limits = {
   restItemsMax: 512,
   bulkGetIdsMax: 1_000,
   fetchQueuesMax: 100,
-  /** Of all policies and webhooks of a server with several shards. One command copies them. */
-  sharedSettingsBytesMax: 8 * 1024 * 1024,
+  /** Of all server-wide policies and webhooks, if there are several shards, because one command copies them. */
+  serverSettingsBytesMax: 8 * 1024 * 1024,
   leaseMsMax: 86_400_000,
   leaseMsDefault: 60_000,
   longPollMsMax: 60_000,

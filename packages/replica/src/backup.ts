@@ -1,6 +1,14 @@
-import { Engine, InvariantBroken, ProgramTooOld, snapshotArchiveEnd } from "@corvo/engine";
+import {
+  Engine,
+  type Holdings,
+  InvariantBroken,
+  ProgramTooOld,
+  SplitImpossible,
+  type SplitPlan,
+  snapshotArchiveEnd,
+} from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { limits, type Random } from "@corvo/protocol";
+import type { Random } from "@corvo/protocol";
 import { confOf, encodeConf } from "@corvo/raft";
 import {
   type ArchiveExport,
@@ -107,8 +115,10 @@ export interface BackupContent {
   onInconsistent?: (what: string) => void;
   /** Gets its state, after all checks. */
   onExamined?: (engine: Engine) => void;
-  /** Those of all its shards. A node without a leader can have saved them at different moments. */
-  shardMarks?: readonly Engine["shardMarks"][];
+  /** Gets each thing that works differently because the backup is split into several shards. */
+  onWarning?: (warning: string) => void;
+  /** The `holdings` of all shards, whose parts can be from different moments. Only the part of shard 0 needs them. */
+  holdings?: readonly Holdings[];
 }
 
 export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
@@ -198,7 +208,7 @@ export async function restoreBackup(
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
     if (backup.lastDropped !== undefined) engine.restoredWithoutSegments(backup.lastDropped);
-    if (backup.shardMarks !== undefined) engine.agreeWithShards(backup.shardMarks);
+    if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
     await writeRestored(engine, storage, fenceFloor);
   } finally {
     await storage.close();
@@ -207,8 +217,8 @@ export async function restoreBackup(
 }
 
 /**
- * Restores a backup of one shard into several, which keeps all IDs. `open`: gives the empty directory of each. Its state
- * is read into memory twice at a time.
+ * Restores a backup of one shard into several, dividing it by namespace. All IDs stay the same. `open` returns the empty
+ * directory of each shard. The state is in memory twice while this runs.
  */
 export async function divideBackup(
   backup: BackupContent,
@@ -218,11 +228,7 @@ export async function divideBackup(
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
-  if (engine.sharedSettings().length > limits.sharedSettingsBytesMax)
-    throw new RestoreImpossible("the backup cannot be divided, because its policies and webhooks have more than 8 MiB");
-  engine.settle();
-  const finished = engine.finishedLinks(shards);
-  for await (const record of validRecords(backup, engine)) finished.add(record);
+  const plan = planDivision(backup, engine, shards);
   for (let shard = 0; shard < shards; shard++) {
     const storage = await open(shard);
     try {
@@ -230,11 +236,12 @@ export async function divideBackup(
       await archive.rewindTo({ segment: 0, offset: 0 });
       const sink = { append: archive.append.bind(archive), drop: unexpected };
       const part = await Engine.restore({ ...engineOptions, archive: sink, shard, shards }, chunksOfCut(engine));
-      part.keepOwnPart(finished);
+      const addFinished = part.keepOwnPart(plan);
       let unsynced = 0;
-      for await (const record of validRecords(backup, engine)) {
-        part.adopt(record);
-        unsynced += record.length;
+      for await (const step of backup.steps()) {
+        if (step.type !== "record" || !engine.ownsArchived(step.record.bytes, step.record.place)) continue;
+        addFinished(step.record.bytes, step.record.place);
+        unsynced += step.record.bytes.length;
         if (unsynced < syncBytes) continue;
         unsynced = 0;
         await archive.sync();
@@ -250,9 +257,18 @@ export async function divideBackup(
   return found;
 }
 
-async function* validRecords(backup: BackupContent, engine: Engine): AsyncIterable<Uint8Array> {
-  for await (const step of backup.steps())
-    if (step.type === "record" && engine.ownsArchived(step.record.bytes, step.record.place)) yield step.record.bytes;
+/** Prepares the engine from `examineBackup` for several shards, and reports the warnings. Throws `RestoreImpossible`. */
+export function planDivision(backup: BackupContent, engine: Engine, shards: number): SplitPlan {
+  try {
+    const plan = engine.planSplit(shards);
+    for (const warning of plan.warnings) backup.onWarning?.(warning);
+    return plan;
+  } catch (cause) {
+    if (!(cause instanceof SplitImpossible)) throw cause;
+    throw new RestoreImpossible(
+      `the backup cannot be divided into ${shards} shards, because ${cause.message}; restore it into one shard, change that, and take a new backup`,
+    );
+  }
 }
 
 function refuseDivision(what: string): never {

@@ -19,3 +19,15 @@ test.each([
   expect(capacity.scarceBytes).toBe(scarce);
   expect(capacity.refusal()?.reason).toBe(reason);
 });
+
+test("the memory of other shards counts against the same limit", () => {
+  const engine = { appliedIndex: 1, stateBytes: 500, freeTextBytes: plenty } as Engine;
+  const scarceBytes = (elsewhere: number) =>
+    new Capacity(
+      engine,
+      2000,
+      () => false,
+      () => elsewhere,
+    ).scarceBytes;
+  expect([0, 1200, 1600].map(scarceBytes)).toEqual([undefined, 300, -100]);
+});

@@ -10,6 +10,7 @@ export class Capacity {
     private readonly engine: Engine,
     private readonly memoryBytesMax: number,
     private readonly diskPressure: () => boolean,
+    private readonly memoryElsewhere: () => number = () => 0,
   ) {}
 
   /** Why a namespace (empty: `default`; undefined: any) cannot add jobs now. Undefined: it can. */
@@ -23,17 +24,17 @@ export class Capacity {
   }
 
   /**
-   * Free memory for live jobs, in bytes. Undefined: more than is in use, so that no namespace can have too much.
+   * Free memory for live jobs, in bytes. Undefined: more than this shard uses, so that no namespace can have too much.
    * Negative: they grew beyond the limit.
    */
   get scarceBytes(): number | undefined {
     const used = this.stateBytes();
-    const free = Math.min(this.memoryBytesMax - used, this.engine.freeTextBytes);
+    const free = Math.min(this.memoryBytesMax - used - this.memoryElsewhere(), this.engine.freeTextBytes);
     return free > used ? undefined : free;
   }
 
   /** Adding up the tables takes a microsecond, and they change only when an entry is applied. */
-  private stateBytes(): number {
+  stateBytes(): number {
     if (this.measuredIndex !== this.engine.appliedIndex) {
       this.measuredIndex = this.engine.appliedIndex;
       this.measuredBytes = this.engine.stateBytes;

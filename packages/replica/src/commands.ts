@@ -13,18 +13,14 @@ export interface Command {
   principal: string;
   /** Queues that the caller's key is limited to. Absent or empty: all. */
   queueScope?: string;
-  /** See `Command.key_epoch` in the proto. */
-  keyEpoch?: number;
   /** First 16 bytes of the request's hash if it has a request ID, otherwise undefined. */
   requestHash: Uint8Array | undefined;
   /** One of its jobs depends on other jobs. Undefined: not known. */
   dependsOn?: boolean;
   /** Client for the fair share of the node: a name or an address. Undefined: the node itself, which never waits. */
   client?: string;
-  /** Asked before a further part or try, and during a lookup in the archive. False: the caller has lost its access. Other nodes do not get it. */
+  /** Asked before a further part or try, and during a lookup in the archive. False: the caller has lost its access. */
   mayGoOn?: () => boolean;
-  /** If it leaves items, this gets the body for them, and the answer covers only the others. Undefined: the replica goes on. */
-  takeRest?: (body: Uint8Array) => void;
   /** Copied before `submit` returns. */
   body: Uint8Array;
 }
@@ -47,16 +43,6 @@ export interface Waiting {
 /** Flags of a command in the log. Those of the node itself are executed in their entry, whatever work it has done. */
 export function loggedFlags({ flags, client }: Command): number {
   return client === undefined ? flags : flags | commandFlags.mayWait;
-}
-
-/** Brings commands to the leader when it may be another node: for a server of which each node leads some shards. */
-export interface Router {
-  submit(command: Command, reply: Reply): void;
-  dryRun(command: Command): Promise<Refusal | undefined>;
-  /** Number of commands that wait for another node. */
-  readonly pending: number;
-  /** Called after this node has applied entries, also those without commands. */
-  applied(): void;
 }
 
 /** The callers of the commands in one entry, in the order of the commands. */

@@ -6,6 +6,7 @@ export {
   backupFile,
   divideBackup,
   examineBackup,
+  planDivision,
   type RestoredBackup,
   RestoreImpossible,
   restoreBackup,
@@ -18,12 +19,10 @@ export { type Member, type MemberFacts, Members, type MembersOptions } from "./c
 export {
   accessLost,
   type Command,
-  loggedFlags,
   notLeader,
   outcomeUnknown,
   overloaded,
   type Reply,
-  type Router,
   unreadableJob,
 } from "./commands.js";
 export { copiedContent } from "./copied-snapshots.js";
@@ -35,7 +34,6 @@ export type { FetchReply } from "./long-polls.js";
 export { type OpenedReplica, type OpenReplicaOptions, openReplica } from "./open.js";
 export { Replica } from "./replica.js";
 export type { ReplicaCounters, ReplicaOptions } from "./replica-options.js";
-export { goOn } from "./rests.js";
 export { Snapshotter, type SnapshotterOptions } from "./snapshotter.js";
 export type { OfferedSnapshot, SnapshotTransfer } from "./transfer.js";
 export { VirtualClock } from "./virtual-clock.js";

@@ -90,32 +90,15 @@ export class LongPolls {
   }
 
   /** Number of jobs that a fetch from these queues could lease now. */
-  available(queues: readonly string[]): number {
+  private available(queues: readonly string[]): number {
     return this.engine.fetchable(queues, this.clock.nowMs());
-  }
-
-  /** Why a fetch from these queues would be refused now, whatever jobs they have. Undefined: it would not. */
-  refusal(queues: readonly string[]): Refusal | undefined {
-    return this.host.notServing() ?? this.engine.refusesFetch(queues, this.clock.nowMs());
-  }
-
-  /** Calls `wake` once: when these queues may have a job, or after `waitMs`. For a fetch from several shards. */
-  wait(
-    queues: readonly string[],
-    waitMs: number,
-    wake: (byDeadline: boolean) => void,
-    beforeWake?: () => void,
-  ): WaitingFetch {
-    this.waker.wakeSoon(queues); // jobs may have come since the caller looked
-    this.waker.watchThrottles(queues);
-    return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake, beforeWake);
   }
 
   /**
    * Call it when a fetch of several queues was woken and has got jobs. It may have taken those of another of its queues, which leaves the first ones
    * for the next fetch. Or it has begun a throttle, at whose end the next one must be woken.
    */
-  passOn(queues: readonly string[]): void {
+  private passOn(queues: readonly string[]): void {
     const wanted = queues.filter((queue) => this.waiters.has(queue));
     if (wanted.length > 0) this.waker.wakeSoon(wanted);
   }

@@ -49,8 +49,10 @@ export class LookupSubmitter {
     return mayNeedArchive(verb) ? this.engine.needsArchive(body) : undefined;
   }
 
-  private dependencies({ verb, body, dependsOn }: Command): number[] | undefined {
-    return dependsOn === false ? undefined : this.engine.dependencies(verb, body);
+  private dependencies({ verb, flags, body, dependsOn }: Command): number[] | undefined {
+    // The parents that a confined admin names are looked up too, and `dependsOn` says nothing about them.
+    if (dependsOn === false && (flags & commandFlags.confinedAdmin) === 0) return undefined;
+    return this.engine.dependencies(verb, body, flags);
   }
 
   /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */

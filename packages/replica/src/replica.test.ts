@@ -250,16 +250,6 @@ test("a heartbeat that changes large jobs takes several entries, and reports the
   expect(timestampMs(answer.leaseExpiresAt!)).toBe(timestampMs(answer.jobs[ids[0]].leaseExpiresAt!) - 90_000);
 });
 
-test("a caller that takes the rest of its acks gets the answer to one part, and nothing more is executed", () => {
-  const { ask, core, ids, read } = withLargeJobs();
-  const rests: Uint8Array[] = [];
-  const items = ids.map((jobId) => ({ jobId }));
-  const answer = ask(Verb.ACK_BATCH, AckBatchRequestSchema, { items }, { takeRest: (body) => rests.push(body) });
-  const { acked } = read(AckBatchResponseSchema, answer);
-  expect(core.proposals).toBe(1);
-  expect(rests.map((body) => read(AckBatchRequestSchema, body).items)).toMatchObject([items.slice(acked)]);
-});
-
 /** A leader whose queue has jobs for 10 fetches of 4 MiB. `said`: who got what, in the order of the answers. */
 function withCostlyFetches() {
   const { clock, core, engine, lead, replica } = node();

@@ -6,7 +6,7 @@ import { Capacity } from "./capacity.js";
 import { HandOver } from "./cluster/hand-over.js";
 import { InFlight } from "./cluster/in-flight.js";
 import { Leadership } from "./cluster/leadership.js";
-import type { Command, Reply, Router } from "./commands.js";
+import type { Command, Reply } from "./commands.js";
 import { Batch, loggedFlags, notLeader, overloaded, shuttingDown } from "./commands.js";
 import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
@@ -36,8 +36,8 @@ export class Replica {
   onApplied: ((index: number, commands: number, waitedMs: number, applyMs: number) => void) | undefined;
   /** Called when the leader or the members have changed, and when this node begins to serve. */
   onMembership: (() => void) | undefined;
-  /** Undefined: this node executes commands only while it leads. */
-  router: Router | undefined;
+  /** The `memoryBytes` of this node's other shards together. They count against the same `memoryBytesMax`. */
+  memoryElsewhere: () => number = () => 0;
   readonly level: Level;
   readonly waiters: FetchWaiters;
   readonly longPolls: LongPolls;
@@ -86,11 +86,11 @@ export class Replica {
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
-      notServing: () => (this.router && !this.stopping ? undefined : this.notServing()),
-      hasPending: () => !this.isDrained || (this.router?.pending ?? 0) > 0,
+      notServing: () => this.notServing(),
+      hasPending: () => !this.isDrained,
       overloaded: () => void this.counters.overloaded++,
     });
-    this.capacity = new Capacity(engine, options.memoryBytesMax, options.diskPressure);
+    this.capacity = new Capacity(engine, options.memoryBytesMax, options.diskPressure, () => this.memoryElsewhere());
     this.lookups = new LookupSubmitter(engine, finished, {
       add,
       notServing: () => this.notServing(),
@@ -153,6 +153,11 @@ export class Replica {
     return this.serving ? Promise.resolve() : this.leadership.whenConfirmed();
   }
 
+  /** Memory that the state of this replica uses, in bytes. It is measured at most once for each entry. */
+  get memoryBytes(): number {
+    return this.capacity.stateBytes();
+  }
+
   /** Why a namespace (empty: `default`; undefined: any) cannot add jobs now. Undefined: it can. */
   refusesNewWork(namespace?: string): Refusal | undefined {
     return this.capacity.refusal(namespace);
@@ -160,15 +165,7 @@ export class Replica {
 
   /** Executes a command. `reply` is called exactly once, later. */
   submit(command: Command, reply: Reply): void {
-    const early = this.level.refusal(command);
-    if (early !== undefined) reply.refused(early);
-    else if (this.router === undefined) this.execute(command, reply);
-    else this.router.submit(command, reply);
-  }
-
-  /** The same on the leader alone. */
-  execute(command: Command, reply: Reply): void {
-    const reason = this.notServing() ?? this.closed;
+    const reason = this.level.refusal(command) ?? this.notServing() ?? this.closed;
     if (reason !== undefined) return reply.refused(reason);
     // One client may fill half of the queue.
     const waiting = Math.max(this.pending, 2 * this.fair.waitingOf(command.client));
@@ -181,12 +178,7 @@ export class Replica {
 
   /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */
   async dryRun(command: Command): Promise<Refusal | undefined> {
-    return this.level.refusal(command) ?? (this.router ? this.router.dryRun(command) : this.check(command));
-  }
-
-  /** The same on the leader alone. */
-  check(command: Command): Promise<Refusal | undefined> {
-    return this.lookups.dryRun(command, () => this.clock.nowMs());
+    return this.level.refusal(command) ?? this.lookups.dryRun(command, () => this.clock.nowMs());
   }
 
   /** Executes a command. Returns a copy of the response or the refusal; never rejects. */
@@ -209,7 +201,6 @@ export class Replica {
     } catch (cause) {
       return this.stopNow(cause);
     }
-    this.router?.applied();
     this.longPolls.wakeReady();
     if (this.membersVersion !== this.engine.membersVersion) this.membershipChanged();
     if (this.engine.appliedTerm === this.raft?.term) this.leadership.propose();

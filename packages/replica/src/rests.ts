@@ -28,7 +28,7 @@ export class Rests {
       answer: (i, bytes, granted, rest) => {
         const reply = replies[i];
         if (rest === undefined || reply === undefined) reply?.answer(bytes, granted);
-        else this.answerPart(given[i]!, bytes, rest, reply);
+        else this.submitRest(given[i]!, bytes, rest, reply);
       },
       refused: (i, refusal) => replies[i]?.refused(refusal),
       leftOut: (i, body) => {
@@ -48,24 +48,14 @@ export class Rests {
     return leftOut.length;
   }
 
-  submit(command: Command, reply: Reply): void {
-    if (this.leadership.isConfirmed) this.lookups.submit(command, reply);
-    else reply.refused(notLeader());
+  /** Submits the rest of a command, unless its caller has lost its access. `answered`: the answer to the part before it. */
+  private submitRest({ client, mayGoOn }: Command, answered: Uint8Array, rest: Rest, reply: Reply): void {
+    const parts = reply instanceof Parts ? reply : new Parts(rest.verb, reply);
+    if (mayGoOn?.() === false) return parts.refused({ message: "the access of the caller has changed" });
+    parts.answers.push(answered.slice());
+    if (this.leadership.isConfirmed) this.lookups.submit({ ...rest, client, mayGoOn }, parts);
+    else parts.refused(notLeader());
   }
-
-  private answerPart({ client, mayGoOn, takeRest }: Command, bytes: Uint8Array, rest: Rest, reply: Reply): void {
-    if (takeRest === undefined) return goOn(this, bytes, { ...rest, client, mayGoOn }, reply);
-    takeRest(rest.body);
-    reply.answer(bytes, 0);
-  }
-}
-
-/** Submits the rest of a command, unless its caller has lost its access. `answered`: the answer to the part before it. */
-export function goOn(to: Submitter, answered: Uint8Array, rest: Command, reply: Reply): void {
-  const parts = reply instanceof Parts ? reply : new Parts(rest.verb, reply);
-  if (rest.mayGoOn?.() === false) return parts.refused({ message: "the access of the caller has changed" });
-  parts.answers.push(answered.slice());
-  to.submit(rest, parts);
 }
 
 /** Waits for the last part of a request. */

@@ -1,11 +1,12 @@
 import { mkdir } from "node:fs/promises";
-import { fenceFloorAt } from "@corvo/engine";
+import { fenceFloorAt, type Holdings } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import {
   type BackupContent,
   backupFile,
   divideBackup,
   examineBackup,
+  planDivision,
   type RestoredBackup,
   RestoreImpossible,
   restoreBackup,
@@ -47,28 +48,29 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
   const restored: RestoredBackup[] = [];
   if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, fenceFloor, cluster));
   else {
-    const shardMarks = [];
-    for (const part of contents) shardMarks.push(await shardMarksOf(part, cluster));
+    const holdings: Holdings[] = [];
+    for (const part of contents) holdings.push(await holdingsOf(part, cluster));
     for (const [shard, part] of contents.entries())
-      restored.push(await restoreBackup({ ...part, shardMarks }, () => open(shard), fenceFloor, cluster));
+      restored.push(await restoreBackup({ ...part, holdings }, () => open(shard), fenceFloor, cluster));
   }
   await noteShards(root, shards);
   return together(restored);
 }
 
 /** Reads the part once more, so that only one state is in memory at a time. Its warnings come from the second reading. */
-async function shardMarksOf(part: BackupContent, cluster: string | undefined) {
+async function holdingsOf(part: BackupContent, cluster: string | undefined): Promise<Holdings> {
   const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);
-  return engine.shardMarks;
+  return engine.holdings;
 }
 
 /** Reads a backup to its end, without writing anything. */
 export async function examine(file: BackupFile, request: RestoreRequest = {}): Promise<RestoredBackup> {
   const found: RestoredBackup[] = [];
   const parts = await partsOfBackup(file);
-  shardsFor(parts, request);
+  const shards = shardsFor(parts, request);
   for (const part of contentsOf(parts, request)) {
-    const { engine: _, ...one } = await examineBackup(part, request.cluster);
+    const { engine, ...one } = await examineBackup(part, request.cluster);
+    if (shards !== parts.length) planDivision(part, engine, shards);
     found.push(one);
   }
   return together(found);

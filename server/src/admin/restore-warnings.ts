@@ -14,7 +14,8 @@ const key = new ApiKeyCommandReader();
 export class RestoreWarnings {
   private keys = new Map<string, string>();
   private hadKeys = false;
-  private readonly inconsistent: string[] = [];
+  /** Warnings that are not about keys. A set, because a backup can be read more than once. */
+  private readonly others = new Set<string>();
 
   /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
   constructor(
@@ -26,10 +27,11 @@ export class RestoreWarnings {
   watch(part: BackupContent): BackupContent {
     const shard = part.place?.shard ?? 0;
     const accept = (what: string): void =>
-      void this.inconsistent.push(`the state of shard ${shard} is inconsistent, and is taken as it is: ${what}`);
+      void this.others.add(`the state of shard ${shard} is inconsistent, and is taken as it is: ${what}`);
     return {
       ...part,
       onInconsistent: this.acceptsInconsistent ? accept : undefined,
+      onWarning: (warning) => this.others.add(warning),
       onExamined: (engine) => {
         if (shard !== 0) return;
         this.keys = validKeys(engine, this.clock.nowMs());
@@ -40,16 +42,16 @@ export class RestoreWarnings {
 
   /** `replaced`: the state that the backup replaces. Without one, nothing says which keys were revoked. */
   sentences(replaced?: Keys): string[] {
-    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.inconsistent, opensServer];
+    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, opensServer];
     const valid = replaced && validKeys(replaced, this.clock.nowMs());
     const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
-    if (names.length === 0) return this.inconsistent;
+    if (names.length === 0) return [...this.others];
     const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
     const what =
       valid === undefined
         ? "these API keys are valid after the restore, also if they were revoked since the backup"
         : "these API keys are not valid before the restore, and are valid after it";
-    return [...this.inconsistent, `${what}: ${names.slice(0, namesMax).join(", ")}${more}`];
+    return [...this.others, `${what}: ${names.slice(0, namesMax).join(", ")}${more}`];
   }
 }
 

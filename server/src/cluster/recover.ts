@@ -107,8 +107,7 @@ async function copyStates(
       opened.push(await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: `${dir}/log-level` }));
     const engines: Engine[] = [];
     for (const stores of opened) engines.push(await replayed(stores, dirs.length));
-    const marks = engines.map(({ shardMarks }) => shardMarks);
-    for (const engine of engines) engine.agreeWithShards(marks);
+    engines[0].reconcile(engines.map(({ holdings }) => holdings));
     const copies: RestoredBackup[] = [];
     const fenceFloor = fenceFloorAt(systemClock.nowMs());
     let clusterId: string | undefined;

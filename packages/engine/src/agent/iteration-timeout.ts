@@ -27,15 +27,6 @@ export function beginIteration(s: State, row: number, leaseEndsMs: number): numb
   return endsMs === 0 ? leaseEndsMs : Math.min(leaseEndsMs, endsMs);
 }
 
-/** The job has come to a shard whose serving time is ahead by so much. */
-export function shiftIteration(s: State, row: number, aheadMs: number): void {
-  if (factsOf(s, row, facts).iterationEndsMs === 0) return;
-  facts.iterationEndsMs += aheadMs;
-  const change = edit.clear(nothing);
-  change.facts = facts;
-  changeDocument(s, row, change);
-}
-
 /** Limits the lease of an agent job to the end of its iteration. */
 export function withinIteration(s: State, row: number, leaseEndsMs: number): number {
   const { iterationEndsMs } = factsOf(s, row, facts);

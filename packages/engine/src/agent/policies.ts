@@ -12,6 +12,7 @@ import { answerStatus, type Command, textOf } from "../state/command.js";
 import { tagsOf } from "../state/job-tags.js";
 import { quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
 import { fullNameOf, fullNameRefusal } from "../state/resolve.js";
+import { originalSerial, settingChanged, settingsSizeRefusal, sortedByCreation } from "../state/server-settings.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { everyTenant, ownerName, ownerNumber, type Tenant, tenantName } from "../state/tenant.js";
@@ -24,7 +25,7 @@ const deleteReader = new DeleteApprovalPolicyRequestReader();
 const nothing = new Uint8Array(0);
 const idPrefix = "apol_";
 /** Number 0 of a policy's entity is its creation time. Its text is the request. */
-const createdMsNum = 0;
+export const createdMsNum = 0;
 
 /** Data of an approval policy. */
 export interface PolicyRecord {
@@ -55,9 +56,11 @@ export function setPolicy(s: State, c: Command): Refusal | undefined {
   const owner = ownerNumber(s.tenant);
   const { own, ofOthers } = s.entities.counts.share(EntityKind.policy, owner);
   const full = quotaExceeded("policies", tenantName(s, s.tenant), own, policiesMax, ofOthers, policiesTotalMax);
-  if (full !== undefined) return full;
+  const refusal = full ?? settingsSizeRefusal(s, owner, -1, c.end - c.start);
+  if (refusal !== undefined) return refusal;
   const row = s.entities.add(EntityKind.policy, owner, nothing, 0, 0, c.buf, c.start, c.end);
   s.entities.setNum(row, createdMsNum, s.logTimeMs);
+  settingChanged(s, owner);
   s.memo.policies.clear();
   if (!s.answering) return undefined;
   const at = beginMessage(s.out, SetApprovalPolicyResponseTag.policy, 100);
@@ -81,6 +84,7 @@ export function deletePolicy(s: State, c: Command): Refusal | undefined {
   if (!there || !reachesOwner(s.tenant, s.entities.namespace(row))) {
     return refuse("NOT_FOUND", `approval policy not found: ${id}`, { field: "id" });
   }
+  settingChanged(s, s.entities.namespace(row));
   s.entities.remove(row);
   s.memo.policies.clear();
   if (s.answering) answerStatus(s.out, "deleted");
@@ -94,7 +98,7 @@ function policyRecord(s: State, tenant: Tenant, row: number): PolicyRecord {
   const owner = s.entities.namespace(row);
   const home = owner === wholeServer ? 0 : owner;
   return {
-    id: entityId(idPrefix, createdMs, s.entities.serial(row)),
+    id: entityId(idPrefix, createdMs, originalSerial(s, row)),
     name: textOf(bytes, r.nameStart, r.nameEnd),
     mode: textOf(bytes, r.modeStart, r.modeEnd) || "any",
     enabled: !r.hasEnabled || r.enabled,
@@ -140,7 +144,7 @@ function indexOf(s: State, namespace: number): PolicyIndex {
     const policy = owner === namespace || owner === wholeServer ? policyRecord(s, everyTenant, row) : undefined;
     if (policy?.enabled) policies.push(policy);
   }
-  index = new PolicyIndex(policies, ownerName(s, namespace));
+  index = new PolicyIndex(sortedByCreation(s, policies), ownerName(s, namespace));
   s.memo.policies.set(namespace, index);
   return index;
 }

@@ -7,11 +7,11 @@ import { changed } from "./changes.js";
 
 const nothing = new Uint8Array(0);
 
-/** The row of a namespace, created if needed. -1: there are too many. */
-export function namespaceOf(s: State, buf: Uint8Array, start: number, end: number): number {
+/** The row of a namespace, created if needed. -1: there are too many. `place`: see `Placement.add`. */
+export function namespaceOf(s: State, buf: Uint8Array, start: number, end: number, place?: number): number {
   const known = s.entities.find(EntityKind.namespace, noNamespace, buf, start, end);
   if (known !== -1) return known;
-  if (numberedNamespace(s, buf, start, end) === unknownNamespace) return -1;
+  if (numberedNamespace(s, buf, start, end, place) === unknownNamespace) return -1;
   const row = s.entities.add(EntityKind.namespace, noNamespace, buf, start, end, nothing, 0, 0);
   s.entities.setNum(row, NamespaceNumber.createdMs, s.logTimeMs);
   changed(s, "namespace", buf, start, end);

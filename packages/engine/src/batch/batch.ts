@@ -20,14 +20,13 @@ import { entityId, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, putJobIdField, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { noQueueOf, tooMany } from "../state/namespace-quotas.js";
+import { linkNotFound } from "../state/placement.js";
 import { findEntity, findEntityOf, fullNameOf, namespaceOfQueue, queueRefusal } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
 import { runContinuations } from "../transitions/run-continuations.js";
-import { reportPart, sealParts } from "./parts.js";
-import { reviveInPart } from "./recount.js";
 
 /**
  * Numbers of a batch. Invariant: total = pending + succeeded + failed + cancelled + deleted, and pending is the number
@@ -52,15 +51,6 @@ export const BatchFlag = {
   sealed: 1,
   /** All members have ended, and the callback was added. Happens only once. */
   completed: 2,
-  /** The members of a batch of another shard. See `parts.ts`. */
-  part: 4,
-} as const;
-/** Integers of a batch. */
-export const BatchInt = {
-  /** One bit for each other shard with members that have not all ended. */
-  parts: 0,
-  /** Members that it has passed on, or that a part has got, and that are not reported yet. See `steps-elsewhere.ts`. */
-  steps: 1,
 } as const;
 
 const encoder = new TextEncoder();
@@ -92,7 +82,7 @@ export function sealBatch(s: State, c: Command): Refusal | undefined {
   const r = sealing.read(c.buf, c.start, c.end);
   if (r.batchIdEnd === r.batchIdStart) return refuse("REQUIRED", "batch_id is required", { field: "batch_id" });
   const batch = findEntity(s, EntityKind.batch, c.buf, r.batchIdStart, r.batchIdEnd);
-  if (batch === -1 || (s.entities.flag(batch) & BatchFlag.part) !== 0 || !reachesCallback(s, batch))
+  if (batch === -1 || !reachesCallback(s, batch))
     return refuse("NOT_FOUND", `batch "${textOf(c.buf, r.batchIdStart, r.batchIdEnd)}" not found`, {
       field: "batch_id",
     });
@@ -100,7 +90,6 @@ export function sealBatch(s: State, c: Command): Refusal | undefined {
     s.entities.setFlag(batch, s.entities.flag(batch) | BatchFlag.sealed);
     const owner = s.entities.namespace(batch);
     s.openBatches.set(owner, (s.openBatches.get(owner) ?? 0) - 1);
-    sealParts(s, batch);
     completeWhenDone(s, batch);
     runContinuations(s);
   }
@@ -130,8 +119,7 @@ export function batchesRestored(s: State): void {
 export function openBatches({ entities: e }: State): Map<number, number> {
   const open = new Map<number, number>();
   for (let row = e.first(EntityKind.batch); row !== -1; row = e.following(row)) {
-    if ((e.flag(row) & (BatchFlag.sealed | BatchFlag.part)) === 0)
-      open.set(e.namespace(row), (open.get(e.namespace(row)) ?? 0) + 1);
+    if ((e.flag(row) & BatchFlag.sealed) === 0) open.set(e.namespace(row), (open.get(e.namespace(row)) ?? 0) + 1);
   }
   return open;
 }
@@ -171,13 +159,9 @@ export function addBatch(s: State, r: CallbackGiven): number {
 
 /** Why a job cannot join the batch that it names. */
 export function batchRefusal(s: State, buf: Uint8Array, start: number, end: number): Refusal | undefined {
-  return joinRefusal(s, findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end), buf, start, end);
-}
-
-/** The same for the row that was found for this ID. -1: none. */
-export function joinRefusal(s: State, batch: number, buf: Uint8Array, start: number, end: number): Refusal | undefined {
+  const batch = findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end);
   if (batch === -1 || !reachesCallback(s, batch))
-    return refuse("NOT_FOUND", `batch "${textOf(buf, start, end)}" not found`, { field: "batch_id" });
+    return linkNotFound(s, `batch "${textOf(buf, start, end)}"`, "batch_id");
   if ((s.entities.flag(batch) & BatchFlag.sealed) === 0) return undefined;
   return refuse("WRONG_STATE", `batch "${textOf(buf, start, end)}" is sealed`, {
     field: "batch_id",
@@ -219,10 +203,7 @@ export function memberReplaced(s: State, serial: number): void {
 /** Records that a member runs again that had ended in this state. Its batch may no longer exist. */
 export function memberRevived(s: State, row: number, buf: Uint8Array, start: number, end: number, state: number): void {
   const batch = findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end);
-  if (batch === -1 || s.entities.num(batch, numberOf(state)) === 0) {
-    if (s.shards > 1) reviveInPart(s, row, buf, start, end, state);
-    return;
-  }
+  if (batch === -1 || s.entities.num(batch, numberOf(state)) === 0) return;
   s.jobs.setBatch(row, s.entities.serial(batch));
   count(s, batch, numberOf(state), -1);
   count(s, batch, BatchNumber.pending, 1);
@@ -241,12 +222,9 @@ function count(s: State, batch: number, number: number, by: number): void {
 /** Adds the callback if the batch is sealed and all members have ended for the first time. */
 export function completeWhenDone(s: State, batch: number): void {
   const flag = s.entities.flag(batch);
-  if ((flag & ~BatchFlag.part) !== BatchFlag.sealed || s.entities.num(batch, BatchNumber.pending) !== 0) return;
-  if (s.entities.int4(batch, BatchInt.parts) !== 0) return;
-  if ((flag & BatchFlag.part) === 0 && s.entities.int4(batch, BatchInt.steps) > 0) return;
+  if (flag !== BatchFlag.sealed || s.entities.num(batch, BatchNumber.pending) !== 0) return;
   s.entities.setFlag(batch, flag | BatchFlag.completed);
   s.entities.setNum(batch, BatchNumber.completedMs, s.logTimeMs);
-  if ((flag & BatchFlag.part) !== 0) return reportPart(s, batch);
   facts.read(s.entities.textMemory(batch), s.entities.textStart(batch), s.entities.textEnd(batch));
   const to = s.follow.begin();
   if (facts.callbackQueueEnd > facts.callbackQueueStart) {
@@ -301,7 +279,6 @@ export function batchIsOver(s: State, batch: number, endedBeforeMs: number): boo
   return (
     (entities.flag(batch) & BatchFlag.completed) !== 0 &&
     entities.num(batch, BatchNumber.pending) === 0 &&
-    entities.int4(batch, BatchInt.parts) === 0 &&
     entities.num(batch, BatchNumber.completedMs) < endedBeforeMs
   );
 }

@@ -16,16 +16,15 @@ import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
-import { addChainJob, type ChainJob } from "./chain-jobs.js";
+import { addChainJob } from "./chain-jobs.js";
 
 /** Doubles of a chain. `chain-jobs.ts` has the next one. */
 export const ChainNumber = { createdMs: 0, endedMs: 1 } as const;
 /** Integer of a chain: the newest added step. Only the end of that job continues the chain. */
 export const chainCursor = 0;
 /** Low bits of its flag: the state. */
-export const ChainState = { running: 1, completed: 2, exited: 3, failed: 4, cancelled: 5, elsewhere: 6 } as const;
-/** `elsewhere`: the next step is in another shard, which has a record of its own for the chain. */
-export const chainStateNames = ["", "running", "completed", "exited", "failed", "cancelled", "elsewhere"] as const;
+export const ChainState = { running: 1, completed: 2, exited: 3, failed: 4, cancelled: 5 } as const;
+export const chainStateNames = ["", "running", "completed", "exited", "failed", "cancelled"] as const;
 export const chainStateMask = 7;
 /** High bits of its flag: handlers that were added, each at most once. */
 const handled = { exit: 8, failure: 16 } as const;
@@ -53,13 +52,8 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
     ? r.buf.slice(r.chainIdStart, r.chainIdEnd)
     : encoder.encode(entityId("chn_", s.logTimeMs, entities.nextSerial));
   let chain = findEntityOf(s, s.tenant, EntityKind.chain, id, 0, id.length);
-  if (chain === -1) {
-    chain = addChain(s, id, r, at);
-    // A handler that comes from another shard does not make the chain run again.
-    if (at < 0 && s.shards > 1) setState(s, chain, ChainState.elsewhere);
-  } else if (at > entities.int4(chain, chainCursor)) entities.setInt4(chain, chainCursor, at);
-  if (at >= 0 && (entities.flag(chain) & chainStateMask) === ChainState.elsewhere)
-    setState(s, chain, ChainState.running);
+  if (chain === -1) chain = addChain(s, id, r, at);
+  else if (at > entities.int4(chain, chainCursor)) entities.setInt4(chain, chainCursor, at);
   addChainJob(s, chain, { step: at, seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) });
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.chained);
   return named ? undefined : id;
@@ -77,32 +71,9 @@ function addChain(s: State, id: Uint8Array, r: EnqueueRequestReader, at: number)
   return chain;
 }
 
-/** True if the end of this step continues the chain in this shard. */
+/** True if the end of this step continues the chain. */
 function isNewest({ entities }: State, chain: number, at: number): boolean {
-  return at === entities.int4(chain, chainCursor) && (entities.flag(chain) & chainStateMask) !== ChainState.elsewhere;
-}
-
-/** A job of a chain is moved to another shard. If it is the newest step, the chain goes with it. Returns its flag, or else 0. */
-export function stepMovesAway(s: State, r: EnqueueRequestReader): number {
-  const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
-  if (chain === -1 || !isNewest(s, chain, r.chainStep)) return 0;
-  const flag = s.entities.flag(chain);
-  setState(s, chain, ChainState.elsewhere);
-  return flag;
-}
-
-/** The newest step of a chain arrives with the flag of the chain. */
-export function stepMovedHere(s: State, r: EnqueueRequestReader, job: Omit<ChainJob, "step">, flag: number): void {
-  const { entities } = s;
-  const at = r.chainStep;
-  const id = r.buf.slice(r.chainIdStart, r.chainIdEnd);
-  const known = findEntityOf(s, s.tenant, EntityKind.chain, id, 0, id.length);
-  const chain = known === -1 ? addChain(s, id, r, at) : known;
-  addChainJob(s, chain, { step: at, seq: job.seq, createdMs: job.createdMs });
-  if (at < entities.int4(chain, chainCursor)) return;
-  entities.setInt4(chain, chainCursor, at);
-  entities.setFlag(chain, entities.flag(chain) | flag);
-  setState(s, chain, flag & chainStateMask);
+  return at === entities.int4(chain, chainCursor);
 }
 
 /**
@@ -253,14 +224,6 @@ function setState(s: State, chain: number, state: number): void {
   const { entities } = s;
   entities.setFlag(chain, (entities.flag(chain) & ~chainStateMask) | state);
   entities.setNum(chain, ChainNumber.endedMs, state === ChainState.running ? 0 : s.logTimeMs);
-}
-
-/** The next step of a running chain goes to another shard. */
-export function chainLeaves(s: State, r: EnqueueRequestReader): void {
-  if (!r.hasChain) return;
-  const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
-  if (chain !== -1 && (s.entities.flag(chain) & chainStateMask) === ChainState.running)
-    setState(s, chain, ChainState.elsewhere);
 }
 
 /** Sets a bit. True if it was not set before. */

@@ -1,4 +1,3 @@
-import { isFinished } from "../state/archive-record.js";
 import { findOwnEntity, tenantOfJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
@@ -44,19 +43,6 @@ export function childRevived(s: State, row: number, buf: Uint8Array, start: numb
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.hasParent);
   count(s, family, numberOf(state), -1);
   count(s, family, FamilyNumber.pending, 1);
-}
-
-/** A child in this state leaves this shard, or arrives. False: it was not counted here, so no shard counts it. */
-export function childMoved(s: State, parent: Uint8Array, state: number, by: 1 | -1): boolean {
-  const { entities, tenant } = s;
-  const number = isFinished(state) ? numberOf(state) : FamilyNumber.pending;
-  let family = findOwnEntity(s, tenant, EntityKind.child, parent, 0, parent.length);
-  if (by < 0 && (family === -1 || entities.num(family, number) === 0)) return false;
-  if (family === -1) family = entities.add(EntityKind.child, tenant.namespace, parent, 0, parent.length, parent, 0, 0);
-  count(s, family, FamilyNumber.total, by);
-  count(s, family, number, by);
-  entities.setNum(family, FamilyNumber.endedMs, s.logTimeMs);
-  return true;
 }
 
 /** True if all children have ended, the last one before this time. */

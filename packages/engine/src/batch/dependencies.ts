@@ -1,10 +1,10 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
-import { NoteKind } from "../notes/kinds.js";
+import { JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
 import { visibleRecord } from "../state/archive-record.js";
 import { staleLookup, textOf } from "../state/command.js";
 import { enter, leave } from "../state/lists.js";
 import { tooMany } from "../state/namespace-quotas.js";
+import { linkNotFound } from "../state/placement.js";
 import {
   findJob,
   findOwnEntity,
@@ -21,15 +21,12 @@ import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { Hashed } from "../tables/rolling-hash.js";
-import { stopWatching, tell, watch, watchedCompleted } from "./watch.js";
 
 /**
  * A job with dependencies has `JobTable.waits` above 0 and is in a separate list of its queue, from which no jobs are
  * leased. Each job on which others depend has a head (kind `dependency`, key: its ID), and each dependency has an edge
  * (kind `dependencyEdge`, key: sequence of the dependent job, serial of the head). The edges of a head are linked in
  * the order of their creation.
- *
- * A job of another shard that waits is an edge, too, for all of that shard together: see `watch.ts`.
  *
  * An edge is removed when the dependency is completed (it then stays met, whatever happens to that job), or when the
  * dependent job ends. Invariant: `waits` of a row is the number of its edges.
@@ -41,6 +38,7 @@ export const EdgeNumber = { seq: 0, head: 1, prev: 2, next: 3 } as const;
 const idBytesMax = limits.namespaceBytesMax + 2 + limits.entityIdBytesMax;
 
 const request = new EnqueueRequestReader();
+const parentId = new JobIdReader();
 const id = new Uint8Array(jobIdBytes);
 const key = new Uint8Array(16);
 const keyNumbers = new Float64Array(key.buffer);
@@ -60,21 +58,21 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
       const text = `${s.dependentsMax} jobs already wait for job "${textOf(r.buf, start, end)}"`;
       return tooMany(text, s.dependentsMax, field.field, "depend on a job that waits for it");
     }
-    if (isForeign(s, r.buf, start, end)) continue;
-    if (isFuture(s, r.buf, start, end)) {
+    // For a confined admin, an ID that seems to lie in the future is most likely that of another namespace's job.
+    if (!s.tenant.isConfinedAdmin && isFuture(s, r.buf, start, end)) {
       const text = `job "${textOf(r.buf, start, end)}" does not exist yet; a job can only depend on earlier ones`;
       return refuse("DEPENDENCY_CYCLE", text, field);
     }
-    const isSeen = s.tenant.inScope === undefined || (s.command.flags & commandFlags.dependenciesSeen) !== 0;
-    if (!isSeen && isMissing(s, r.buf, start, end))
-      return refuse("NOT_FOUND", `job "${textOf(r.buf, start, end)}" not found`, field);
+    const mustExist = s.tenant.inScope !== undefined || s.tenant.isConfinedAdmin;
+    if (mustExist && isMissing(s, r.buf, start, end))
+      return linkNotFound(s, `job "${textOf(r.buf, start, end)}"`, field.field);
   }
   return dependenciesUnknown(s, r) ? staleLookup : undefined;
 }
 
 /**
  * True if the tenant can see no job with this ID. A key with a queue scope may not wait for such a job: when it ends,
- * the end would tell that it existed.
+ * the end would tell that it existed. Neither may a confined admin, who might mean a job of another namespace.
  */
 function isMissing(s: State, buf: Uint8Array, start: number, end: number): boolean {
   const row = findJob(s, buf, start, end);
@@ -83,25 +81,36 @@ function isMissing(s: State, buf: Uint8Array, start: number, end: number): boole
 
 /** True if the state of a dependency is not known here, so that the leader must look it up in the archive. */
 export function dependenciesUnknown(s: State, r: EnqueueRequestReader): boolean {
-  for (let i = 0; i < r.dependsOnCount; i++) {
-    if (isForeign(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i])) continue;
-    if (findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive && stateOfFinished(s) < 0) return true;
-  }
+  for (let i = 0; i < r.dependsOnCount; i++)
+    if (isUnknown(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i])) return true;
   return false;
+}
+
+function isUnknown(s: State, buf: Uint8Array, start: number, end: number): boolean {
+  return findJob(s, buf, start, end) === notLive && stateOfFinished(s) < 0;
+}
+
+/**
+ * Why a confined admin cannot give a job this parent: it is not a job of `default`. Other callers can name any parent,
+ * and a `parent_id` that is not a job ID is only a label. Returns `staleLookup` if the leader must look the parent up.
+ */
+export function parentRefusal(
+  s: State,
+  { buf, parentIdStart: start, parentIdEnd: end }: EnqueueRequestReader,
+): Refusal | undefined {
+  if (!s.tenant.isConfinedAdmin || !parentId.read(buf, start, end)) return undefined;
+  if (isUnknown(s, buf, start, end)) return staleLookup;
+  return isMissing(s, buf, start, end) ? linkNotFound(s, `job "${textOf(buf, start, end)}"`, "parent_id") : undefined;
 }
 
 /** Collects the sequences of dependencies that are not live, which the leader must look up. */
 export function dependenciesToLookUp(s: State, r: EnqueueRequestReader, into: Set<number>): void {
   for (let i = 0; i < r.dependsOnCount; i++)
-    if (
-      !isForeign(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) &&
-      findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive
-    )
-      into.add(s.foundSeq);
+    if (findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive) into.add(s.foundSeq);
 }
 
 /** State of the job that `State.find` did not find live. 0: it does not exist. Below 0: unknown. */
-export function stateOfFinished(s: State): number {
+function stateOfFinished(s: State): number {
   const now = s.endedNow?.get(s.foundSeq);
   if (now !== undefined) {
     const isSeen = s.tenant.allNamespaces || now.namespace === s.tenant.namespace;
@@ -114,31 +123,28 @@ export function stateOfFinished(s: State): number {
     : visibleRecord(s, fact, fact.segment, fact.offset);
 }
 
-type Dependencies = Pick<EnqueueRequestReader, "buf" | "dependsOnCount" | "dependsOnStart" | "dependsOnEnd">;
-
-/** Adds edges for all dependencies of a new, revived or moved job that are not completed. Its row is not in a list yet. */
-export function addDependencies(s: State, row: number, r: Dependencies): void {
+/** Adds edges for all dependencies of a new or revived job that are not completed. Its row is not in a list yet. */
+export function addDependencies(s: State, row: number, r: EnqueueRequestReader): void {
   let waits = 0;
   for (let i = 0; i < r.dependsOnCount; i++) {
     const start = r.dependsOnStart[i];
     const end = r.dependsOnEnd[i];
-    const other = isForeign(s, r.buf, start, end) ? notFound : findJob(s, r.buf, start, end);
+    const other = findJob(s, r.buf, start, end);
     const finished = other === notLive ? stateOfFinished(s) : 0;
     if (finished === JobState.completed || !addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
     waits++;
     if (other >= 0) setAwaited(s, other);
-    else if (s.shards > 1 && finished <= 0) watch(s, headOf(s, s.tenant.namespace, r.buf, start, end));
   }
   s.jobs.setWaits(row, waits);
 }
 
-export function setAwaited({ jobs }: State, row: number): void {
+function setAwaited({ jobs }: State, row: number): void {
   jobs.touch(row);
   jobs.setFlags(row, jobs.flags(row) | JobFlag.awaited);
 }
 
 /** False: the edge exists already, because an ID was given twice. */
-export function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: number): boolean {
+function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: number): boolean {
   const { entities, tenant } = s;
   let head = headOf(s, tenant.namespace, buf, start, end);
   if (head === -1) head = entities.add(EntityKind.dependency, tenant.namespace, buf, start, end, buf, 0, 0);
@@ -159,13 +165,13 @@ export function addEdge(s: State, seq: number, buf: Uint8Array, start: number, e
   return true;
 }
 
-export function headOf(s: State, namespace: number, buf: Uint8Array, start: number, end: number): number {
+function headOf(s: State, namespace: number, buf: Uint8Array, start: number, end: number): number {
   if (s.entities.count(EntityKind.dependency) === 0) return -1;
   return findOwnEntity(s, tenantOf(namespace), EntityKind.dependency, buf, start, end);
 }
 
 /** Stores the key of an edge in `key`. */
-export function edgeOf({ entities }: State, seq: number, head: number): number {
+function edgeOf({ entities }: State, seq: number, head: number): number {
   keyNumbers[0] = seq;
   keyNumbers[1] = entities.serial(head);
   return entities.find(EntityKind.dependencyEdge, entities.namespace(head), key, 0, key.length);
@@ -179,13 +185,11 @@ export function release(s: State, seq: number, createdMs: number, namespace: num
   if (head === -1) return;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0; ) {
     const edge = entities.bySerial(EntityKind.dependencyEdge, serial);
-    const waiting = entities.num(edge, EdgeNumber.seq);
+    const waiting = keptJob(s, entities.num(edge, EdgeNumber.seq));
     serial = entities.num(edge, EdgeNumber.next);
     entities.remove(edge);
-    if (waiting < 0) tell(s, -1 - waiting, NoteKind.jobCompleted, namespace, { seq, createdMs });
-    else if (keptJob(s, waiting) !== -1) waitsForLess(s, keptJob(s, waiting));
+    if (waiting !== -1) waitsForLess(s, waiting);
   }
-  watchedCompleted(s, head);
   entities.remove(head);
 }
 
@@ -201,8 +205,8 @@ function waitsForLess(s: State, row: number): void {
   s.events.add(EventType.promoted, jobs.seq(row), jobs.createdMs(row), queue, s.logTimeMs);
 }
 
-/** Removes the edges of a job that ends or leaves its shard while it waits. `open` gets the IDs of their jobs. */
-export function removeDependencies(s: State, row: number, open?: string[]): void {
+/** Removes the edges of a job that ends while it waits. */
+export function removeDependencies(s: State, row: number): void {
   const { arena, jobs } = s;
   const address = jobs.request(row);
   const start = arena.start(address);
@@ -212,14 +216,11 @@ export function removeDependencies(s: State, row: number, open?: string[]): void
   for (let i = 0; i < r.dependsOnCount; i++) {
     const head = headOf(s, namespace, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]);
     const edge = head === -1 ? -1 : edgeOf(s, seq, head);
-    if (edge === -1) continue;
-    open?.push(textOf(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]));
-    stopWatching(s, head);
-    removeEdge(s, head, edge);
+    if (edge !== -1) removeEdge(s, head, edge);
   }
 }
 
-export function removeEdge(s: State, head: number, edge: number): void {
+function removeEdge(s: State, head: number, edge: number): void {
   const { entities } = s;
   const prev = entities.num(edge, EdgeNumber.prev);
   const next = entities.num(edge, EdgeNumber.next);
@@ -233,7 +234,7 @@ export function removeEdge(s: State, head: number, edge: number): void {
   else entities.setNum(head, HeadNumber.count, count);
 }
 
-/** Records that a job runs again or arrives on which others may depend. */
+/** Records that a job runs again on which others may depend. */
 export function awaitedAgain(s: State, row: number): void {
   putJobId(id, 0, s.jobs.createdMs(row), s.jobs.seq(row));
   if (headOf(s, s.tenant.namespace, id, 0, id.length) !== -1) s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
@@ -255,23 +256,8 @@ export function waitingFor(s: State, namespace: number, other: Uint8Array, max: 
   if (head === -1) return seqs;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0 && seqs.length < max; ) {
     const edge = entities.bySerial(EntityKind.dependencyEdge, serial);
-    const seq = entities.num(edge, EdgeNumber.seq);
-    if (seq > 0) seqs.push(seq);
+    seqs.push(entities.num(edge, EdgeNumber.seq));
     serial = entities.num(edge, EdgeNumber.next);
   }
   return seqs;
-}
-
-/** True if jobs wait for this one. */
-export function hasDependents(s: State, seq: number, createdMs: number, namespace: number): boolean {
-  putJobId(id, 0, createdMs, seq);
-  return headOf(s, namespace, id, 0, id.length) !== -1;
-}
-
-const foreignId = new JobIdReader();
-
-/** The ID names another shard, and the job has not moved to this one. */
-function isForeign(s: State, buf: Uint8Array, start: number, end: number): boolean {
-  if (s.shards === 1 || !foreignId.read(buf, start, end) || foreignId.seq40 % s.shards === s.shard) return false;
-  return findJob(s, buf, start, end) < 0;
 }

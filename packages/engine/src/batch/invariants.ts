@@ -92,7 +92,7 @@ function checkEdges(s: State): Map<number, number> {
       );
       ensure(entities.num(edge, EdgeNumber.prev) === before, `dependency ${serial} has the wrong neighbour`);
       const seq = entities.num(edge, EdgeNumber.seq);
-      if (seq > 0) waits.set(seq, (waits.get(seq) ?? 0) + 1);
+      waits.set(seq, (waits.get(seq) ?? 0) + 1);
       before = serial;
       serial = entities.num(edge, EdgeNumber.next);
       count++;

@@ -9,7 +9,7 @@ import { batchIsOver, batchRefusal, joinBatch, memberRevived } from "./batch.js"
 import { chainIsOver, chainRefusal, joinChain, stepRevived } from "./chain.js";
 import { removeChain } from "./chain-jobs.js";
 import { childRevived, familyIsOver, joinFamily } from "./children.js";
-import { addDependencies, awaitedAgain, dependencyRefusal } from "./dependencies.js";
+import { addDependencies, awaitedAgain, dependencyRefusal, parentRefusal } from "./dependencies.js";
 
 const w = new Writer(4096);
 
@@ -26,7 +26,7 @@ export function hasRelations(s: State, r: EnqueueRequestReader): boolean {
 
 /**
  * Why the relations of a job are not possible. Checks, in this order: 1. Its chain has steps. 2. Its batch is open. 3.
- * Its dependencies are valid.
+ * Its parent and its dependencies are valid.
  */
 export function relationsRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
   if (r.hasChain && r.chainEnd === r.chainStart)
@@ -37,7 +37,7 @@ export function relationsRefusal(s: State, r: EnqueueRequestReader): Refusal | u
     const refusal = batchRefusal(s, r.buf, r.batchIdStart, r.batchIdEnd);
     if (refusal !== undefined) return refusal;
   }
-  return r.dependsOnCount > 0 ? dependencyRefusal(s, r) : undefined;
+  return parentRefusal(s, r) ?? (r.dependsOnCount > 0 ? dependencyRefusal(s, r) : undefined);
 }
 
 /**
@@ -57,8 +57,7 @@ export function linkJob(s: State, row: number, r: EnqueueRequestReader): number 
     const id = entities.keyOf(batch);
     putRange(w, EnqueueRequestTag.batchId, id, 0, id.length);
   } else if (r.batchIdEnd > r.batchIdStart) {
-    const batch = findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd);
-    if (batch !== -1) joinBatch(s, row, batch); // it can be gone when a job arrives from another shard
+    joinBatch(s, row, findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd));
   }
   const chain = r.hasChain ? joinChain(s, row, r) : undefined;
   if (chain !== undefined) {

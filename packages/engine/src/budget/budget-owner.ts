@@ -1,5 +1,6 @@
 import { type Refusal, refuse } from "@corvo/protocol";
 import { defaultNamespace, mayKnow } from "../state/namespace-quotas.js";
+import { confinedBudgetRefusal } from "../state/placement.js";
 import { ownNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { type Tenant, tenantName } from "../state/tenant.js";
@@ -18,6 +19,10 @@ export interface MeantBudget {
 
 /** An administrator of all namespaces names the owner; others have budgets of their own. */
 export function meantBudget(s: State, scope: number, given: string, named: string): MeantBudget | Refusal {
+  const refusal = s.tenant.isConfinedAdmin
+    ? confinedBudgetRefusal(s, scope === Scope.queue ? given : undefined, named)
+    : undefined;
+  if (refusal !== undefined) return refusal;
   const caller = tenantName(s, s.tenant);
   if (caller !== "" && named !== "" && named !== caller)
     return refuse("FORBIDDEN", `only the namespace ${caller} is yours`, { field: "namespace" });
@@ -54,7 +59,6 @@ function othersHaveQueues({ queues }: State): boolean {
 
 /** Budgets of the whole server tell what all namespaces spend, so `default` sees them only when that is its own. */
 function seesOfServer(s: State, scope: number, target: string): boolean {
-  if (s.shards > 1 && scope !== Scope.queue) return false; // others may have queues in any shard
   return !othersHaveQueues(s) || (scope === Scope.queue && !target.includes("::"));
 }
 

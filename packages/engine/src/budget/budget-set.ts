@@ -7,7 +7,6 @@ import {
 } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { entityId, isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { budgetsMax, budgetsOfNamespaceMax } from "../limits.js";
-import { NoteKind } from "../notes/kinds.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import { defaultNamespace, queuesOf, quotaExceeded } from "../state/namespace-quotas.js";
 import { fullNameRefusal } from "../state/resolve.js";
@@ -39,7 +38,6 @@ import {
 import { releaseLater } from "./holds.js";
 import { dayMs, spentToday } from "./ledger.js";
 import { nanosOf, usdOf } from "./money.js";
-import { isShared, share } from "./spend.js";
 import { countTagBudgets } from "./tag-budgets.js";
 
 const setReader = new SetBudgetRequestReader();
@@ -92,13 +90,11 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   const namespace = encoder.encode(owner);
   let spent = 0;
   let alertedDay = 0;
-  let origin = 0;
   const old = findBudget(s, scope, target, namespace);
   if (old !== -1) {
     spent = spentBy(s, old);
     // After a limit is raised, reaching it causes a new event.
     alertedDay = 0;
-    origin = e.num(old, BudgetNum.origin);
     e.remove(old);
   } else {
     const full = noRoom(s, owner);
@@ -126,8 +122,6 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   e.setInt4(row, BudgetInt.onExceed, onExceed);
   e.setInt4(row, BudgetInt.scope, scope);
   if (r.hasDailyUsd) e.setDue(row, (dayOf(s.logTimeMs) + 1) * dayMs);
-  if (isShared(s, row)) e.setNum(row, BudgetNum.origin, old === -1 ? e.serial(row) : origin);
-  share(s, row, NoteKind.putBudget);
   budgetEased(s, scope, target);
   releaseLater(s);
   if (!s.answering) return undefined;
@@ -161,16 +155,13 @@ export function deleteBudget(s: State, c: Command): Refusal | undefined {
     return refuse("FORBIDDEN", "the budget is the whole server's: only an admin of default may remove it");
   const target = encoder.encode(meant.target);
   const row = scope === 0 ? -1 : findBudget(s, scope, target, encoder.encode(meant.namespace));
-  if (row !== -1) {
-    share(s, row, NoteKind.dropBudget);
-    removeBudget(s, row);
-  }
+  if (row !== -1) removeBudget(s, row);
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;
 }
 
 /** Removes a budget, and releases the jobs that it held. */
-export function removeBudget(s: State, row: number): void {
+function removeBudget(s: State, row: number): void {
   const scope = s.entities.int4(row, BudgetInt.scope);
   const target = targetBytesOf(s, row);
   budgetsChanged(s, namespaceOfBudget(s, row), -1);

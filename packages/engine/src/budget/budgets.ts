@@ -16,11 +16,8 @@ export const scopeNames = ["", "queue", "tag", "global"] as const;
 export const OnExceed = { alertOnly: 1, hold: 2, reject: 3 } as const;
 export const onExceedNames = ["", "alert_only", "hold", "reject"] as const;
 
-/**
- * Numbers of a budget's entity. Limits are in billionths of a dollar; below 0: none. For its key, see `budget-keys.ts`.
- * `origin`: only with several shards; the serial that it had when it was first set.
- */
-export const BudgetNum = { createdMs: 0, daily: 1, perJob: 2, spent: 3, day: 4, alertedDay: 5, origin: 6 } as const;
+/** Numbers of a budget's entity. Limits are in billionths of a dollar; below 0: none. For its key, see `budget-keys.ts`. */
+export const BudgetNum = { createdMs: 0, daily: 1, perJob: 2, spent: 3, day: 4, alertedDay: 5 } as const;
 /** Integers of a budget's entity. */
 export const BudgetInt = { onExceed: 0, scope: 1 } as const;
 
@@ -110,21 +107,8 @@ export function alert(
   spent: number,
   limitNanos: number,
 ): void {
-  alertFor(s, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, queue, budget, limit, spent, limitNanos);
-}
-
-/** The same for a job that may have ended. */
-export function alertFor(
-  s: State,
-  job: { seq: number; createdMs: number },
-  queue: Queue,
-  budget: number,
-  limit: "daily" | "per_job",
-  spent: number,
-  limitNanos: number,
-): void {
   const { entities: e } = s;
-  s.events.add(EventType.budgetExceeded, job.seq, job.createdMs, queue, s.logTimeMs);
+  s.events.add(EventType.budgetExceeded, s.jobs.seq(row), s.jobs.createdMs(row), queue, s.logTimeMs);
   const namespace = namespaceOfBudget(s, budget);
   const target = targetOf(s, budget);
   const prefix = `${namespace}::`;

@@ -11,11 +11,13 @@ import {
   encodeBulkTaskText,
 } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { CancelBulkTaskRequestReader } from "@corvo/gen/corvo/v1/bulk_fast.js";
-import { bulkActions, type Refusal, refuse, type Verb } from "@corvo/protocol";
+import { MoveJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
+import { bulkActions, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { answerStatus, Command, staleLookup, textOf } from "../state/command.js";
 import { hasWrittenEnough } from "../state/command-work.js";
 import { hasRoomForData } from "../state/memory-share.js";
 import { hasRoomFor, oldestOf } from "../state/namespace-quotas.js";
+import { foreignNameRefusal } from "../state/placement.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
@@ -54,6 +56,7 @@ const item = new BulkItemReader();
 const block = new BulkBlockReader();
 const taskText = new BulkTaskTextReader();
 const cancelRequest = new CancelBulkTaskRequestReader();
+const moveRequest = new MoveJobRequestReader();
 const w = new Writer(64 * 1024);
 const single = new Command();
 single.inBulk = true;
@@ -61,8 +64,8 @@ const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
 
 /**
- * Starts a task on selected jobs. Checks, in this order: 1. The action is valid. 2. There are not too many running
- * tasks.
+ * Starts a task on selected jobs. Checks, in this order: 1. The action and its target are valid. 2. There are not too
+ * many running tasks.
  */
 export function bulkStart(s: State, c: Command): Refusal | undefined {
   const r = start.read(c.buf, c.start, c.end);
@@ -70,13 +73,14 @@ export function bulkStart(s: State, c: Command): Refusal | undefined {
   if (!Object.hasOwn(bulkActions, action)) return unknownAction(action);
   const { entities } = s;
   const { namespace } = s.tenant;
-  const refusal = tooManyRunning(s, namespace);
+  const refusal =
+    foreignNameRefusal(s, "queue", textOf(c.buf, r.queueStart, r.queueEnd), "move_to_queue") ??
+    tooManyRunning(s, namespace);
   if (refusal !== undefined) return refusal;
   if (c.end - c.start > smallBytes && !hasRoomForData(s, namespace)) return tooManyJobs();
   s.change();
   const serial = entities.nextSerial;
-  const given = textOf(c.buf, r.idStart, r.idEnd);
-  const id = given || `bulk_${(BigInt(s.logTimeMs) * 1_000_000n).toString(36)}_${serial.toString(36)}`;
+  const id = `bulk_${(BigInt(s.logTimeMs) * 1_000_000n).toString(36)}_${serial.toString(36)}`;
   w.reset();
   encodeBulkTaskText(w, {
     action,
@@ -157,6 +161,8 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
     (task === -1 || entities.flag(task) !== BulkState.running || entities.num(task, N.nextBlock) !== r.block)
   )
     return undefined;
+  const refusal = r.verb === Verb.MOVE && r.itemsCount > 0 ? foreignTargetRefusal(s, r) : undefined;
+  if (refusal !== undefined) return refusal;
   const { answering, tenant } = s;
   if (task !== -1) s.tenant = tenantOfTask(s, task);
   const { verb } = r;
@@ -201,6 +207,15 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
   if (task !== -1) record(s, r.task, r.block, places, outcomes);
   if (s.answering) putRange(s.out, BulkChunkDoneTag.outcomes, outcomes, 0, count);
   return undefined;
+}
+
+/** Refuses the whole move if a confined admin names another namespace's queue. All items have the same target. */
+function foreignTargetRefusal(s: State, r: BulkChunkCommandReader): Refusal | undefined {
+  if (!s.tenant.isConfinedAdmin) return undefined;
+  const first = item.read(r.buf, r.itemsStart[0], r.itemsEnd[0]);
+  single.set(Verb.MOVE, first.flags, first.buf, first.bodyStart, first.bodyEnd);
+  const { buf, queueStart, queueEnd } = moveRequest.read(single.buf, single.start, single.end);
+  return foreignNameRefusal(s, "queue", textOf(buf, queueStart, queueEnd), "move_to_queue");
 }
 
 /** Outcomes of the jobs in a block so far. */
@@ -271,10 +286,16 @@ function endTask(s: State, task: number, state: number): void {
   s.entities.setDue(task, s.logTimeMs + keptMs);
 }
 
-/** Cancels all tasks: their jobs are in several shards now. */
-export function endTasks(s: State): void {
-  for (let row = s.entities.first(EntityKind.bulkTask); row !== -1; row = s.entities.following(row))
-    if (s.entities.flag(row) === BulkState.running) endTask(s, row, BulkState.cancelled);
+/** Cancels the running tasks whose jobs may be in any namespace, and returns their IDs. */
+export function cancelTasksOfAllNamespaces(s: State): string[] {
+  const { entities } = s;
+  const cancelled: string[] = [];
+  for (let row = entities.first(EntityKind.bulkTask); row !== -1; row = entities.following(row)) {
+    if (entities.flag(row) !== BulkState.running || entities.int4(row, ofAllNamespaces) === 0) continue;
+    endTask(s, row, BulkState.cancelled);
+    cancelled.push(textOf(entities.keyOf(row)));
+  }
+  return cancelled;
 }
 
 function forgetOldest(s: State, namespace: number): void {

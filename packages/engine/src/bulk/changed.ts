@@ -24,9 +24,7 @@ export function hasChanged(s: State, c: Command, expected: number, { ms, index }
   const { row, state } = job;
   if (row < 0) {
     if (!c.hasRecord) return false;
-    const { endedIndex, endedMs } = archived.read(c.buf, c.recordStart, c.recordEnd);
-    // With several shards, the index of a preview is the sum of theirs.
-    return state !== expected || (s.shards === 1 ? endedIndex > index : endedMs > ms);
+    return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
   }
   return state !== expected || s.jobs.startedMs(row) > ms || s.jobs.failedMs(row) > ms;
 }

@@ -20,7 +20,8 @@ export function tenantOfTask({ entities }: State, task: number): Tenant {
 /** May this tenant know of the task? One of all namespaces is stored in `default`, but does not belong to it. */
 export function reachesTask({ entities }: State, tenant: Tenant, task: number): boolean {
   if (tenant.allNamespaces) return true;
-  return entities.namespace(task) === tenant.namespace && entities.int4(task, ofAllNamespaces) === 0;
+  if (entities.namespace(task) !== tenant.namespace) return false;
+  return tenant.isConfinedAdmin || entities.int4(task, ofAllNamespaces) === 0;
 }
 
 /** The task with this ID. -1: it does not exist, or the tenant has no access to it. */

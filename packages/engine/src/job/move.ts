@@ -3,7 +3,6 @@ import { isRefusal, type Refusal } from "@corvo/protocol";
 import { putIterations, takeIterations } from "../agent/iterations.js";
 import { isLinked } from "../batch/ended.js";
 import { keepHold } from "../budget/holds.js";
-import { fullNameFor, shardOfName } from "../notes/shard-of.js";
 import { awaitedEnded } from "../schedule/schedule.js";
 import { rearchive, record } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
@@ -14,7 +13,6 @@ import { createQueue, queueRefusal, tenantOfJob, tenantOfQueue } from "../state/
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag } from "../tables/job-table.js";
-import { moveAway } from "./move-away.js";
 
 const reader = new MoveJobRequestReader();
 
@@ -27,11 +25,6 @@ export function move(s: State, c: Command): Refusal | undefined {
   if (state === 0) return jobNotFound(job);
   if (row >= 0 && isLinked(s, row) && tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row))
     return wrongState(`job "${job.id}" is linked to other jobs: it cannot leave its namespace`);
-  if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
-    moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
-    if (s.answering) answerStatus(s.out, "moved");
-    return undefined;
-  }
   const target = createQueue(s, c.buf, r.queueStart, r.queueEnd);
   if (isRefusal(target)) return target;
   if (row < 0) {

@@ -20,7 +20,7 @@ const expiredText = encoder.encode("job expired");
 /**
  * Handles the effects of time, in the order of their times, however late the tick is: 1. Attempts with an expired lease
  * fail. 2. Scheduled and retrying jobs that are due become pending. 3. Jobs that have expired die. At the same time
- * this order applies; leases are sorted by `leaseTie`, others by sequence. Then the timers of entities run. One tick handles
+ * this order applies; leases are sorted by fence, others by sequence. Then the timers of entities run. One tick handles
  * at most `tickJobsMax` jobs, and fewer large ones; `nextTimerMs` shows whether there are more.
  */
 export function tick(s: State): void {

@@ -1,7 +1,6 @@
 import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, overflowPrefix } from "@corvo/protocol";
-import { shardOfName } from "../notes/shard-of.js";
 import { shareOf } from "../state/namespace-quotas.js";
 import { createQueue, findQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -9,7 +8,7 @@ import type { State } from "../state/state.js";
 /** Queues that a namespace can get above its limit. Each takes about 5 KB that no limit of memory counts. */
 const queuesBeyondMax = 1000;
 
-const encoder = new TextEncoder();
+const overflowQueue = `${overflowPrefix}0`;
 const redirected = new EnqueueRequestReader();
 
 /**
@@ -21,22 +20,14 @@ export function withQueue(s: State, given: EnqueueRequestReader): EnqueueRequest
   if (findQueue(s, given.buf, given.queueStart, given.queueEnd) !== undefined) return given;
   const { namespace } = s.tenant;
   const max = (namespace === 0 ? s.queuesMax : shareOf(s.queuesMax)) + queuesBeyondMax;
-  const r = s.queues.countOf(namespace) < max ? given : toOverflow(s, given);
+  const r = s.queues.countOf(namespace) < max ? given : toOverflow(given);
   return isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true)) ? undefined : r;
 }
 
 /** The last value of a field counts. */
-function toOverflow(s: State, r: EnqueueRequestReader): EnqueueRequestReader {
+function toOverflow(r: EnqueueRequestReader): EnqueueRequestReader {
   const w = new Writer(r.end - r.start + 64);
   putRaw(w, r.buf, r.start, r.end);
-  putText(w, EnqueueRequestTag.queue, overflowQueue(s));
+  putText(w, EnqueueRequestTag.queue, overflowQueue);
   return redirected.read(w.buf, 0, w.pos);
-}
-
-/** The first of `corvo.overflow.0`, `corvo.overflow.1` and so on that belongs to this shard. */
-function overflowQueue(s: State): string {
-  for (let number = 0; ; number++) {
-    const name = `${overflowPrefix}${number}`;
-    if (shardOfName(s, encoder.encode(name), 0, name.length) === s.shard) return name;
-  }
 }

@@ -139,8 +139,7 @@ function checkRows(s: State): void {
     const state = jobs.state(row);
     if (state === 0) continue;
     ensure(s.sequences.get(jobs.seq(row)) === row, `row ${row} is not found by its sequence`);
-    const isOwn = jobs.seq(row) % s.shards === s.shard;
-    ensure(!isOwn || jobs.seq(row) <= s.lastSeq, `row ${row} is newer than the state`);
+    ensure(jobs.seq(row) <= s.lastSeq, `row ${row} is newer than the state`);
     ensure(jobs.fence(row) <= s.lastFence, `the fence of row ${row} is newer than the state`);
     ensure(s.holds(0, row, jobs.request(row)), `row ${row} has no request`);
     const timer = state === JobState.active || state === JobState.scheduled || state === JobState.retrying;

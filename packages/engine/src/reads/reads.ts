@@ -4,15 +4,12 @@ import { archivedRecords, type IterationInfo, iterationInfo, liveRecords } from 
 import { recordDependencies, requestDependencies } from "../batch/archive-lookups.js";
 import { stillWaits, waitingFor } from "../batch/dependencies.js";
 import { type Explanation, explain } from "../explain/index.js";
-import { hadForeignJobs } from "../job/move-away.js";
 import { nextTimerMs } from "../leader/tick.js";
-import { skippedSequences } from "../notes/agree.js";
-import { type WaitingNotes, waitingNotes } from "../notes/send.js";
-import { sharedSettings } from "../settings/shared.js";
 import { staleLookup } from "../state/command.js";
 import type { Histograms } from "../state/histograms.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import { findJob, findSeq40, isVisible, keptJob, notLive, reaches } from "../state/resolve.js";
+import { serverSettings, serverSettingsVersion } from "../state/server-settings.js";
 import { nameFor } from "../state/shown-names.js";
 import { tenantNamed } from "../state/tenant.js";
 import type { ArchivePlace } from "../tables/archive.js";
@@ -169,10 +166,10 @@ export class Reads extends BriefReads {
   /**
    * Creation sequences of the dependencies in this request that are not live. The leader must look them up and propose
    * a FinishedJobCommand with a fact about each. Undefined: the request has no dependencies. Apply can refuse a request
-   * with the flag `dependent` as `staleLookup`.
+   * with the flag `dependent` as `staleLookup`. With the flag `confinedAdmin`, parents count as dependencies here.
    */
-  dependencies(verb: number, body: Uint8Array): number[] | undefined {
-    return requestDependencies(this.state, verb, body);
+  dependencies(verb: number, body: Uint8Array, flags = 0): number[] | undefined {
+    return requestDependencies(this.state, verb, body, flags);
   }
 
   /** Same for a finished job that will run again. `record` is its ArchivedJob. */
@@ -315,25 +312,28 @@ export class Reads extends BriefReads {
   }
   /** Number of jobs that were ever added. */
   get jobsAdded(): number {
-    return Math.floor(this.state.lastSeq / this.state.shards) - skippedSequences(this.state);
+    return Math.floor(this.state.lastSeq / this.state.idStep);
   }
-  /** Effects on other shards that wait for delivery, the oldest first. */
-  waitingNotes(max: number): WaitingNotes[] {
-    return this.state.entities.count(EntityKind.note) === 0 ? [] : waitingNotes(this.state, max);
+
+  /** The shard of a namespace (empty: `default`). Undefined: it has none yet. Ask the engine of shard 0. */
+  shardOfNamespace(name: string): number | undefined {
+    return name === "" ? 0 : this.state.placement.byName.get(name);
   }
-  /** Serials of the oldest and of the newest one. 0: there are none. */
-  get noteSerials(): { oldest: number; newest: number } {
-    const { entities } = this.state;
-    const of = (row: number): number => (row === -1 ? 0 : entities.serial(row));
-    return { oldest: of(entities.first(EntityKind.note)), newest: of(entities.last(EntityKind.note)) };
+  /** The shards of all namespaces that have one, including `default`. Ask the engine of shard 0. */
+  namespaceShards(): Map<string, number> {
+    return new Map(this.state.placement.byName);
   }
-  /** True if this shard has, or had, jobs whose IDs name other shards. */
-  get hadForeignJobs(): boolean {
-    return hadForeignJobs(this.state);
+
+  /**
+   * In shard 0, this rises with every change of a server-wide webhook or approval policy. In another shard, it is the
+   * version of its copies. It is always 0 in a server with one shard.
+   */
+  get serverSettingsVersion(): number {
+    return serverSettingsVersion(this.state);
   }
-  /** A SharedSettingsCommand for the other shards. */
-  sharedSettings(): Uint8Array {
-    return sharedSettings(this.state);
+  /** The body of a `SERVER_SETTINGS` command that gives another shard the server-wide webhooks and policies. */
+  serverSettings(): Uint8Array {
+    return serverSettings(this.state);
   }
 
   /** Newest fence. */
@@ -355,10 +355,10 @@ export class Reads extends BriefReads {
 
   /** True: the engine never had a job, queue, schedule or the like; at most keys, roles, namespaces and audit rows. */
   get unused(): boolean {
-    const { lastSeq, shards, queues, entities } = this.state;
+    const { lastSeq, idStep, queues, entities } = this.state;
     let things = 0;
     for (let kind = 1; kind < entityKindsMax; kind++) if (!administrative.has(kind)) things += entities.count(kind);
-    return lastSeq < shards && queues.size === 0 && things === 0;
+    return lastSeq < idStep && queues.size === 0 && things === 0;
   }
 
   /** For a state from another source. Throws InvariantBroken if lists are broken, and reports other inconsistent data. */

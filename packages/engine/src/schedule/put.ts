@@ -1,22 +1,14 @@
-import { putBool, putRange, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import type { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import {
-  PutScheduleRequestReader,
-  PutScheduleRequestTag,
-  PutScheduleResponseTag,
-} from "@corvo/gen/corvo/v1/schedule_fast.js";
+import { putBool, putRange, putText, putUint64 } from "@corvo/gen/corvo/fast/runtime.js";
+import { PutScheduleRequestReader, PutScheduleResponseTag } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { everyMs, type Refusal, refuse } from "@corvo/protocol";
 import { chainRefusal } from "../batch/chain.js";
-import { NoteKind } from "../notes/kinds.js";
-import { sendNote } from "../notes/send.js";
-import { fullNameFor, shardOfFullName } from "../notes/shard-of.js";
 import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { shareExceeded } from "../state/namespace-quotas.js";
+import { foreignNameRefusal } from "../state/placement.js";
 import { addEntity, findEntityOf, queueRefusal, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
 import { checkItem } from "../worker/enqueue.js";
@@ -25,7 +17,6 @@ import { scopeRefusal } from "./scope.js";
 
 const reader = new PutScheduleRequestReader();
 const job = new EnqueueRequestReader();
-const w = new Writer(4096);
 
 /**
  * Adds a schedule, or gives one another content. Clients put their schedules at each start: only a change of what says when it runs lets
@@ -47,75 +38,27 @@ export function putSchedule(s: State, c: Command): Refusal | undefined {
   const full =
     (replaced ? undefined : quotaOfSchedules(s, namespace)) ?? (grows ? memoryRefusal(s, namespace) : undefined);
   if (full !== undefined) return full;
-  const id = replaced ? scheduleId(s, row) : "";
-  const added = replaced ? row : add(s, r, s.logTimeMs);
-  if (replaced && !leavesShard(s, row, r)) replace(s, row, r);
+  const added = replaced ? row : add(s, r);
+  if (replaced) replace(s, row, r);
   if (!s.answering) return undefined;
-  putText(s.out, PutScheduleResponseTag.id, id || scheduleId(s, added));
+  putText(s.out, PutScheduleResponseTag.id, scheduleId(s, added));
   putRange(s.out, PutScheduleResponseTag.name, r.buf, r.nameStart, r.nameEnd);
   if (replaced) putBool(s.out, PutScheduleResponseTag.replaced, true);
   putUint64(s.out, PutScheduleResponseTag.logIndex, s.appliedIndex);
   return undefined;
 }
 
-/** `serial`: that it had in another shard. 0: it is new. */
-function add(s: State, r: PutScheduleRequestReader, createdMs: number, serial = 0): number {
-  const row = addEntity(s, EntityKind.schedule, { buf: r.buf, start: r.nameStart, end: r.nameEnd }, r, serial);
-  s.entities.setNum(row, Num.createdMs, createdMs);
+function add(s: State, r: PutScheduleRequestReader): number {
+  const row = addEntity(s, EntityKind.schedule, { buf: r.buf, start: r.nameStart, end: r.nameEnd }, r);
+  s.entities.setNum(row, Num.createdMs, s.logTimeMs);
   if (r.paused) s.entities.setFlag(row, Flag.paused);
   startTiming(s, row, r);
   return row;
 }
 
-/** A schedule is where the queue of its jobs is. True: that is another shard now, which gets the schedule. */
-function leavesShard(s: State, row: number, r: PutScheduleRequestReader): boolean {
-  if (s.shards === 1) return false;
-  const { entities: e } = s;
-  const { tenant } = s;
-  s.tenant = tenantOf(e.namespace(row));
-  job.read(r.buf, r.jobStart, r.jobEnd);
-  const queue = fullNameFor(s, r.buf, job.queueStart, job.queueEnd);
-  s.tenant = tenant;
-  const shard = shardOfFullName(s, queue);
-  if (shard === s.shard) return false;
-  const paused = r.hasPaused ? r.paused : (e.flag(row) & Flag.paused) !== 0;
-  w.reset();
-  w.ensure(r.end - r.start);
-  w.buf.set(r.buf.subarray(r.start, r.end), 0);
-  w.pos = r.end - r.start;
-  if (!r.hasPaused && paused) putBool(w, PutScheduleRequestTag.paused, true);
-  sendNote(s, shard, {
-    kind: NoteKind.takeSchedule,
-    namespace: s.namespaceNames[e.namespace(row)],
-    request: w.copy(),
-    seq: e.serial(row),
-    createdMs: e.num(row, Num.createdMs),
-  });
-  dropSlots(s, row);
-  e.remove(row);
-  return true;
-}
-
-/** The schedule of a note comes to this shard. */
-export function takeSchedule(s: State, n: NoteReader): void {
-  dropCopyOfSchedule(s, n.seq);
-  add(s, reader.read(n.buf, n.requestStart, n.requestEnd), n.createdMs, n.seq);
-}
-
-/** A shard that has lost the end of its log can still have a schedule that has left it. */
-export function dropCopyOfSchedule(s: State, serial: number): void {
-  const row = s.entities.bySerial(EntityKind.schedule, serial);
-  if (row === -1) return;
-  dropSlots(s, row);
-  s.entities.remove(row);
-}
-
 /** Why a namespace can have no further schedule. */
-export function quotaOfSchedules(
-  s: State,
-  namespace: number,
-  share = s.entities.counts.share(EntityKind.schedule, namespace),
-): Refusal | undefined {
+function quotaOfSchedules(s: State, namespace: number): Refusal | undefined {
+  const share = s.entities.counts.share(EntityKind.schedule, namespace);
   return shareExceeded({ what: "schedules", field: "name", max: s.schedulesMax, namespace, ...share });
 }
 
@@ -158,7 +101,9 @@ function zoneOf(r: PutScheduleRequestReader): string {
 }
 
 function check(s: State, r: PutScheduleRequestReader): Refusal | undefined {
-  const name = queueRefusal(s, r.buf, r.nameStart, r.nameEnd, "name");
+  const name =
+    foreignNameRefusal(s, "schedule", textOf(r.buf, r.nameStart, r.nameEnd), "name") ??
+    queueRefusal(s, r.buf, r.nameStart, r.nameEnd, "name");
   if (name !== undefined) return name;
   if (r.cronEnd === r.cronStart) return refuse("REQUIRED", "cron is required", { field: "cron" });
   if (everyMs(r.buf, r.cronStart, r.cronEnd) < 0) return refuse("INVALID_VALUE", "invalid interval", { field: "cron" });

@@ -1,5 +1,4 @@
 import { putRange, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import type { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { PutScheduleRequestReader } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
@@ -13,7 +12,6 @@ import { hashNumber } from "../tables/hash-index.js";
 import { JobState } from "../tables/job-table.js";
 import { cancelJob } from "../transitions/finish.js";
 import { EnqueueOutcome, type Inserted, insert, noMemoryFor } from "../worker/enqueue.js";
-import { waitsForKey } from "./keyed-slots.js";
 import { scopeRefusal } from "./scope.js";
 
 /** Numbers of a schedule's entity. Its key is its name; its text is the PutScheduleRequest. */
@@ -194,24 +192,9 @@ export function catchUp(
   for (let i = kept - runs; i < kept; i++) applyOverlapPolicy(s, row, r, slotOf(i));
 }
 
-/** The slot of a note, whose idempotency key the server has compared with all shards. */
-export function keyedSlotArrived(s: State, n: NoteReader): void {
-  const row = s.entities.bySerial(EntityKind.schedule, n.seq);
-  if (row === -1) return;
-  if ((s.entities.flag(row) & Flag.paused) !== 0) return skipped(s, row);
-  applyOverlapPolicy(s, row, contentOf(s, row), n.createdMs, n);
-}
-
-/** Handles one slot according to the overlap policy. `note`: in which it has come. */
-function applyOverlapPolicy(
-  s: State,
-  row: number,
-  r: PutScheduleRequestReader,
-  slotMs: number,
-  note?: NoteReader,
-): void {
+/** Handles one slot according to the overlap policy. */
+function applyOverlapPolicy(s: State, row: number, r: PutScheduleRequestReader, slotMs: number): void {
   const { entities: e } = s;
-  if (s.shards > 1 && waitsForKey(s, row, r, slotMs, note)) return;
   if (r.overlap !== OverlapPolicy.allow && hasLiveJob(s, row)) {
     if (r.overlap === OverlapPolicy.cancelPrevious) cancelPrevious(s, row, r);
     else {
@@ -305,9 +288,7 @@ function addJob(
   e.setNum(row, Num.lastCreatedMs, inserted.createdMs);
   if (!byHand) e.setNum(row, Num.lastSlotMs, slotMs);
   e.setInt4(row, Int.runs, e.int4(row, Int.runs) + 1);
-  const live = keptJob(s, inserted.seq);
-  if (live === -1) return inserted; // its queue is in another shard
-  const queue = s.queues.of(s.jobs.queue(live));
+  const queue = s.queues.of(s.jobs.queue(keptJob(s, inserted.seq)));
   s.events.add(EventType.scheduleFired, inserted.seq, inserted.createdMs, queue, s.logTimeMs);
   const data = {
     schedule: textOf(e.keyOf(row)),

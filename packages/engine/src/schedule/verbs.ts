@@ -2,6 +2,7 @@ import { putBool, putUint64 } from "@corvo/gen/corvo/fast/runtime.js";
 import { PauseScheduleRequestReader, RunScheduleResponseTag } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, putJobIdField, textOf } from "../state/command.js";
+import { foreignNameRefusal } from "../state/placement.js";
 import { findEntityOf } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
@@ -18,15 +19,16 @@ function named(s: State, c: Command): number {
   return row === -1 || !reachesSchedule(s, s.tenant, row) ? -1 : row;
 }
 
-function ScheduleNotFound(): Refusal {
+function scheduleNotFound(s: State): Refusal {
   if (reader.nameEnd === reader.nameStart) return refuse("REQUIRED", "name is required", { field: "name" });
-  return refuse("NOT_FOUND", `schedule "${textOf(reader.buf, reader.nameStart, reader.nameEnd)}" not found`);
+  const name = textOf(reader.buf, reader.nameStart, reader.nameEnd);
+  return foreignNameRefusal(s, "schedule", name, "name") ?? refuse("NOT_FOUND", `schedule "${name}" not found`);
 }
 
 /** Deletes a schedule. Its jobs stay. */
 export function deleteSchedule(s: State, c: Command): Refusal | undefined {
   const row = named(s, c);
-  if (row === -1) return ScheduleNotFound();
+  if (row === -1) return scheduleNotFound(s);
   dropSlots(s, row);
   s.entities.remove(row);
   return undefined;
@@ -35,7 +37,7 @@ export function deleteSchedule(s: State, c: Command): Refusal | undefined {
 /** Slots pass from now on, also those that wait. Paused already: nothing changes. */
 export function pauseSchedule(s: State, c: Command): Refusal | undefined {
   const row = named(s, c);
-  if (row === -1) return ScheduleNotFound();
+  if (row === -1) return scheduleNotFound(s);
   const { entities: e } = s;
   if ((e.flag(row) & Flag.paused) !== 0) return undefined;
   dropSlots(s, row);
@@ -50,7 +52,7 @@ export function pauseSchedule(s: State, c: Command): Refusal | undefined {
  */
 export function resumeSchedule(s: State, c: Command): Refusal | undefined {
   const row = named(s, c);
-  if (row === -1) return ScheduleNotFound();
+  if (row === -1) return scheduleNotFound(s);
   const { entities: e } = s;
   if ((e.flag(row) & Flag.paused) === 0) return undefined;
   e.setFlag(row, 0);
@@ -61,7 +63,7 @@ export function resumeSchedule(s: State, c: Command): Refusal | undefined {
 /** Adds a job now, regardless of pause and overlap policy. Its slots do not change. */
 export function runSchedule(s: State, c: Command): Refusal | undefined {
   const row = named(s, c);
-  if (row === -1) return ScheduleNotFound();
+  if (row === -1) return scheduleNotFound(s);
   const inserted = runSlot(s, row, contentOf(s, row), s.logTimeMs, true);
   if (isRefusal(inserted)) return inserted;
   if (!s.answering) return undefined;

@@ -208,7 +208,7 @@ class Restore {
       if (jobs.document(row) !== 0) s.arena.restoreLive(TextKind.document, row, jobs.document(row));
       countJobMemory(s, row, 1);
       if (jobs.int(row, timerField) !== 0) {
-        if (state === JobState.active) s.leases.addUnordered(row, jobs.dueMs(row), jobs.leaseTie(row));
+        if (state === JobState.active) s.leases.addUnordered(row, jobs.dueMs(row), jobs.fence(row));
         else s.due.addUnordered(row, jobs.dueMs(row), seq);
       }
       if (jobs.int(row, expiryField) !== 0) s.expiries.addUnordered(row, jobs.expireMs(row), seq);

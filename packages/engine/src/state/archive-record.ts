@@ -5,7 +5,6 @@ import { limits } from "@corvo/protocol";
 import { reviveIterations } from "../agent/iterations.js";
 import { dependenciesUnknown } from "../batch/dependencies.js";
 import { relinkJob } from "../batch/join.js";
-import { claimKey } from "../notes/claimed-keys.js";
 import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
 import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
@@ -112,7 +111,7 @@ export function revive(s: State, c: Command): Queue {
   jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
   jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
   jobs.setStartedMs(row, r.startedMs);
-  keepFence(s, row, r.fence);
+  jobs.setFence(row, r.fence);
   jobs.setRevived(row);
   if (q.callbackUrlEnd > q.callbackUrlStart) jobs.setHasCallback(row);
   jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));
@@ -120,7 +119,6 @@ export function revive(s: State, c: Command): Queue {
   const home = tenantOf(queue.namespace);
   const owner = q.uniqueKeyEnd > q.uniqueKeyStart ? findQueueOf(s, home, r.buf, q.queueStart, q.queueEnd) : undefined;
   if (owner !== undefined) takeKey(s, row, owner, q);
-  else if (s.shards > 1 && q.uniqueKeyEnd > q.uniqueKeyStart) claimKey(s, row, queue.namespace, q);
   s.sequences.set(r.seq, row);
   if (q.hasAgent) jobs.setFlags(row, jobs.flags(row) | JobFlag.agent);
   reviveIterations(s, r, queue.namespace);
@@ -131,12 +129,6 @@ export function revive(s: State, c: Command): Queue {
   enter(s, row, queue, JobState.pending);
   countJobMemory(s, row, 1);
   return queue;
-}
-
-/** Gives a job the fence that it had, perhaps in another shard. Its next one must be higher. */
-export function keepFence(s: State, row: number, fence: number): void {
-  s.jobs.setFence(row, fence);
-  s.lastFence = Math.max(s.lastFence, fence);
 }
 
 /** Moves a finished job to another queue by writing a new record. */
@@ -154,7 +146,7 @@ export function rearchive(s: State, c: Command, target: Queue): void {
 }
 
 /** Copies the record that was read last, for another queue. */
-export function putRecord(w: Writer, queue: Uint8Array): void {
+function putRecord(w: Writer, queue: Uint8Array): void {
   const r = reader;
   putUint64(w, ArchivedJobTag.seq, r.seq);
   putUint64(w, ArchivedJobTag.createdMs, r.createdMs);

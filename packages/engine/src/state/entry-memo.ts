@@ -14,14 +14,6 @@ export interface JoinedChains {
   steps: number;
 }
 
-/** What the jobs of one command have cost a budget, and the last of these jobs. */
-export interface SharedCost {
-  nanos: number;
-  seq: number;
-  createdMs: number;
-  queue: string;
-}
-
 /**
  * What follows from large records, so that the items of a request need not each read them. Not part of the state. It is
  * emptied before and after each entry, so all replicas have the same, whatever dry runs they have served.
@@ -39,10 +31,6 @@ export class EntryMemo {
   tagBudgets: Map<number, number[]> | undefined;
   /** Held jobs that the current command has checked. See `budgetJobsMax`. */
   holdsWalked = 0;
-  /** Costs of the current command for copies of budgets, by row. See `sendCosts`. */
-  sharedCosts: Map<number, SharedCost> | undefined;
-  /** Rows of the budgets with copies whose sum the current command has raised. */
-  raisedBudgets: Set<number> | undefined;
   /** `Arena.addedBytes` at the start of the current command, and what it has archived. See `writtenBytesMax`. */
   addedBytesBefore = 0;
   archivedBytes = 0;

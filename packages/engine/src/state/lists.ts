@@ -56,7 +56,7 @@ function entered(s: State, row: number, queue: Queue, state: number): void {
   const seq = jobs.seq(row);
   // When it became pending, to measure the waiting time.
   if (state === JobState.pending) jobs.setDueMs(row, s.logTimeMs);
-  if (state === JobState.active) s.leases.add(row, jobs.dueMs(row), jobs.leaseTie(row));
+  if (state === JobState.active) s.leases.add(row, jobs.dueMs(row), jobs.fence(row));
   else {
     if (state === JobState.scheduled || state === JobState.retrying) s.due.add(row, jobs.dueMs(row), seq);
     else if (state === JobState.pending && jobs.waits(row) === 0) {

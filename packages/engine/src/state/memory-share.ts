@@ -58,8 +58,10 @@ export function shortenFailure(s: State, row: number, change: DocumentEdit): voi
 }
 
 /** True if there are namespaces beside `default`. */
-function hasOthers({ entities, queues }: State): boolean {
-  return entities.count(EntityKind.namespace) > 0 || queues.size > queues.countOf(0);
+function hasOthers({ entities, queues, placement }: State): boolean {
+  return (
+    entities.count(EntityKind.namespace) > 0 || queues.size > queues.countOf(0) || placement.hasNamespacesElsewhere
+  );
 }
 
 function memoryFull(message: string): Refusal {

@@ -7,6 +7,7 @@ import type { Queue } from "../tables/queues.js";
 import { Hashed } from "../tables/rolling-hash.js";
 import { textOf } from "./command.js";
 import { shareExceeded, shareOf } from "./namespace-quotas.js";
+import { foreignNameRefusal } from "./placement.js";
 import type { State } from "./state.js";
 import { everyTenant, namespaceNumber, numberedNamespace, type Tenant, tenantOf, unknownNamespace } from "./tenant.js";
 
@@ -46,10 +47,8 @@ export function findClaimedJob(s: State, buf: Uint8Array, start: number, end: nu
 
 /** The same for the numbers of an ID. */
 export function findSeq40(s: State, tenant: Tenant, createdMs: number, seq40: number): number {
-  // Other shards, whose jobs can move here, may be ahead.
-  const newest = s.shards === 1 ? s.lastSeq : s.lastSeq + jobIdSequences / 2;
-  let seq = Math.floor(newest / jobIdSequences) * jobIdSequences + seq40;
-  if (seq > newest) seq -= jobIdSequences;
+  let seq = Math.floor(s.lastSeq / jobIdSequences) * jobIdSequences + seq40;
+  if (seq > s.lastSeq) seq -= jobIdSequences;
   s.foundSeq = seq;
   s.foundCreatedMs = createdMs;
   if (seq < 1) return notFound;
@@ -141,6 +140,8 @@ export function queueRefusal(
   if (end === start) return refuse("REQUIRED", `${field} is required`, { field });
   if (findQueue(s, buf, start, end) !== undefined) return undefined;
   const { tenant } = s;
+  const foreign = tenant.isConfinedAdmin ? foreignNameRefusal(s, "queue", textOf(buf, start, end), field) : undefined;
+  if (foreign !== undefined) return foreign;
   take(s, tenant, buf, start, end);
   if (end - name.start > limits.queueNameBytesMax)
     return refuse("TOO_LARGE", `${field} is longer than ${limits.queueNameBytesMax} bytes`, {
@@ -222,12 +223,6 @@ export function queueQuota(
   return shareExceeded({ what: "queues", field: "queue", max: queuesMax, namespace, own, ofOthers }, more, others);
 }
 
-/** The same for a queue that the tenant would create. Of a name that it may not use, it learns nothing. */
-export function quotaOfNewQueue(s: State, buf: Uint8Array): Refusal | undefined {
-  const isNew = findQueue(s, buf, 0, buf.length) === undefined && queueRefusal(s, buf, 0, buf.length) === undefined;
-  return isNew ? queueQuota(s, tenantOfQueue(s, buf, 0, buf.length).namespace) : undefined;
-}
-
 export function tooManyNamespaces(): Refusal {
   return refuse("QUOTA_EXCEEDED", "there are too many namespaces");
 }
@@ -302,19 +297,18 @@ export function findEntityAnywhere(s: State, kind: number, buf: Uint8Array, star
   return s.entities.find(kind, wholeServer, buf, start, end);
 }
 
-/** Adds an entity under the name that the tenant gave it. `serial`: see `EntityTable.add`. */
+/** Adds an entity under the name that the tenant gave it. */
 export function addEntity(
   s: State,
   kind: number,
   key: { buf: Uint8Array; start: number; end: number },
   text: { buf: Uint8Array; start: number; end: number },
-  serial = 0,
 ): number {
   take(s, s.tenant, key.buf, key.start, key.end);
   const { start } = name;
   const namespace =
     name.namespace === unknownNamespace ? numberedNamespace(s, key.buf, key.start, start - 2) : name.namespace;
-  return s.entities.add(kind, namespace, key.buf, start, key.end, text.buf, text.start, text.end, serial);
+  return s.entities.add(kind, namespace, key.buf, start, key.end, text.buf, text.start, text.end);
 }
 
 /** The same for a name that is kept: of the tenant's own namespace. */

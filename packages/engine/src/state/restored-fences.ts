@@ -1,4 +1,4 @@
-/** No shard leases a million jobs per second, so fences that start at the clock stay behind it. */
+/** No engine leases a million jobs per second, so fences that start at the clock stay behind it. */
 const fencesPerMs = 1024;
 /** Reached in the year 2109. It leaves half of the exact numbers, whatever a clock says. */
 const floorMax = 2 ** 52;

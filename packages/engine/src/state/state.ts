@@ -28,6 +28,7 @@ import { Command } from "./command.js";
 import { Continuations } from "./continuations.js";
 import { EntryMemo } from "./entry-memo.js";
 import { Histograms } from "./histograms.js";
+import { Placement } from "./placement.js";
 import { everyTenant, type Tenant } from "./tenant.js";
 
 /** Options of an engine. */
@@ -56,10 +57,7 @@ export interface EngineOptions {
   errorGroupsMax?: number;
   /** Maximum number of 2 MiB segments for the texts of live jobs. Default: 16,384, the highest possible number. */
   textSegmentsMax?: number;
-  /**
-   * Number of this shard, and of all shards. Sequences of jobs and serials of entities have the shard as remainder, so
-   * that their IDs are unique in the whole server and say where to look. The same on all replicas. Default: 0 of 1.
-   */
+  /** Number of this shard, and of all shards. The same on all replicas. Default: 0 of 1. */
   shard?: number;
   shards?: number;
 }
@@ -131,11 +129,16 @@ export class State implements TextOwners {
   putBackMs = 0;
   /** Total time without a running server. Invariant: serving time = logTimeMs − pausedMs, and never decreases. */
   pausedMs = 0;
-  /** Sequence of the newest job. Each one is higher by the number of shards. */
+  /** Sequence of the newest job. */
   lastSeq: number;
-  /** Number of this shard, and of all shards. */
-  readonly shard: number;
-  readonly shards: number;
+  /**
+   * The numbers in the IDs of new jobs, entities and webhook events are `idOffset` plus a multiple of `idStep`. These are
+   * the number of this shard and of all shards, so IDs are unique in the whole server.
+   */
+  readonly idOffset: number;
+  readonly idStep: number;
+  /** Which shard has each namespace. Derived from the entities. */
+  readonly placement: Placement;
   /** Fence of the newest lease. */
   lastFence = 0;
   /** Rows of cleared lists and destroyed queues. */
@@ -186,9 +189,10 @@ export class State implements TextOwners {
   constructor(options: EngineOptions) {
     const seed = options.hashSeed ?? 0;
     this.levelMax = options.levelMax ?? engineLevel;
-    this.shard = options.shard ?? 0;
-    this.shards = options.shards ?? 1;
-    this.lastSeq = this.shard;
+    const { shard = 0, shards = 1 } = options;
+    this.placement = new Placement(shard, shards);
+    this.lastSeq = this.idOffset = shard;
+    this.idStep = shards;
     this.arena = new Arena(options.textSegmentsMax);
     this.queuesMax = options.queuesMax ?? limits.queuesMax;
     this.schedulesMax = options.schedulesMax ?? limits.schedulesMax;
@@ -200,7 +204,7 @@ export class State implements TextOwners {
     this.locks = new UniqueLocks(this.arena, seed, this.memory);
     this.remembered = new IdempotencyTable(this.arena, seed, options.requestIdsMax ?? limits.requestIdsMax);
     this.outbox = new Outbox(this);
-    this.entities = new EntityTable(this.arena, seed, this.hash, this.memory, this.shard, this.shards);
+    this.entities = new EntityTable(this.arena, seed, this.hash, this.memory, this.idOffset, this.idStep);
     this.marks = new ArchiveMarks(seed);
     this.deleted = new DeletedJobs(seed);
     this.archive = new Archive(options.archive, options.archiveRecordOverheadBytes, options.archiveSegmentBytesMax);

@@ -9,6 +9,8 @@ export interface Tenant {
   readonly namespace: number;
   /** Reaches all namespaces: server administrators, and the server itself. */
   readonly allNamespaces: boolean;
+  /** An admin of `default` who cannot reach the other namespaces. See `placement.ts`. */
+  readonly isConfinedAdmin: boolean;
   /** The queues that a key is limited to, by their names in the namespace; undefined: all. */
   readonly inScope: ((queue: string) => boolean) | undefined;
   /** The text of `inScope`. Empty: all. */
@@ -23,18 +25,33 @@ export const namespacesMax = 65_534;
 const namespaceBytesMax = 63;
 
 /** The server itself, and callers with access to everything. */
-export const everyTenant: Tenant = { namespace: 0, allNamespaces: true, inScope: undefined, queueScope: "" };
+export const everyTenant: Tenant = {
+  namespace: 0,
+  allNamespaces: true,
+  isConfinedAdmin: false,
+  inScope: undefined,
+  queueScope: "",
+};
+
+const confinedAdmin: Tenant = { ...everyTenant, allNamespaces: false, isConfinedAdmin: true };
 
 const tenants: Tenant[] = [];
 
 /** A tenant that may use all queues of its namespace. */
 export function tenantOf(namespace: number): Tenant {
-  return (tenants[namespace + 1] ??= { namespace, allNamespaces: false, inScope: undefined, queueScope: "" });
+  return (tenants[namespace + 1] ??= {
+    namespace,
+    allNamespaces: false,
+    isConfinedAdmin: false,
+    inScope: undefined,
+    queueScope: "",
+  });
 }
 
 /** The tenant of a caller, from the flags and the queue scope of its command. */
 export function tenantOfCaller(flags: number, namespace: number, queueScope = ""): Tenant {
   if ((flags & commandFlags.allNamespaces) !== 0) return everyTenant;
+  if ((flags & commandFlags.confinedAdmin) !== 0) return confinedAdmin;
   return queueScope === "" ? tenantOf(namespace) : scopedTenant(namespace, queueScope);
 }
 
@@ -43,7 +60,7 @@ export function tenantNamed(s: State, flags: number, namespace: string, queueSco
   const number =
     namespace === "" ? 0 : namespaceNumber(s, nameBytes, 0, encoder.encodeInto(namespace, nameBytes).written);
   const tenant = tenantOfCaller(flags, number, queueScope);
-  return tenant.allNamespaces || number !== unknownNamespace ? tenant : { ...tenant, newName: namespace };
+  return tenant.namespace !== unknownNamespace ? tenant : { ...tenant, newName: namespace };
 }
 const encoder = new TextEncoder();
 /** A name that does not fit is still too long for a namespace when it is cut. */
@@ -54,7 +71,13 @@ function scopedTenant(namespace: number, queueScope: string): Tenant {
   let tenant = scoped.get(key);
   if (tenant === undefined) {
     if (scoped.size >= scopedMax) scoped.clear();
-    tenant = { namespace, allNamespaces: false, inScope: readQueueScope(queueScope), queueScope };
+    tenant = {
+      namespace,
+      allNamespaces: false,
+      isConfinedAdmin: false,
+      inScope: readQueueScope(queueScope),
+      queueScope,
+    };
     scoped.set(key, tenant);
   }
   return tenant;
@@ -64,8 +87,8 @@ const scoped = new Map<string, Tenant>();
 const scopedMax = 1000;
 
 /** Number of the namespace that owns a webhook or policy which this tenant creates. */
-export function ownerNumber({ allNamespaces, namespace }: Tenant): number {
-  return allNamespaces ? wholeServer : namespace;
+export function ownerNumber({ allNamespaces, isConfinedAdmin, namespace }: Tenant): number {
+  return allNamespaces || isConfinedAdmin ? wholeServer : namespace;
 }
 
 /** Name of the tenant's namespace. Empty: it reaches all. */
@@ -87,8 +110,8 @@ export function namespaceNumber({ entities }: State, buf: Uint8Array, start: num
   return known === -1 ? unknownNamespace : entities.int4(known, 0);
 }
 
-/** The same; a namespace that has no number gets one. `unknownNamespace`: there are too many. */
-export function numberedNamespace(s: State, buf: Uint8Array, start: number, end: number): number {
+/** The same; a namespace that has no number gets one. `unknownNamespace`: there are too many. `place`: see `Placement.add`. */
+export function numberedNamespace(s: State, buf: Uint8Array, start: number, end: number, place?: number): number {
   if (end < start) return unknownNamespace;
   const known = namespaceNumber(s, buf, start, end);
   if (known !== unknownNamespace) return known;
@@ -98,13 +121,15 @@ export function numberedNamespace(s: State, buf: Uint8Array, start: number, end:
   const row = entities.add(EntityKind.namespaceNumber, noNamespace, buf, start, end, nothing, 0, 0);
   entities.setInt4(row, 0, number);
   s.namespaceNames[number] = decodeUtf8(buf.subarray(start, end));
+  s.placement.add(entities, row, place);
   return number;
 }
 
 /** After a restore: what follows from the entities. */
-export function namespacesRestored({ entities, namespaceNames }: State): void {
+export function namespacesRestored({ entities, namespaceNames, placement }: State): void {
   for (let row = entities.first(EntityKind.namespaceNumber); row !== -1; row = entities.following(row))
     namespaceNames[entities.int4(row, 0)] = decodeUtf8(entities.keyOf(row));
+  placement.rebuild(entities);
 }
 
 const defaultBytes = new TextEncoder().encode("default");

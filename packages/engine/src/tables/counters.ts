@@ -182,8 +182,13 @@ export class Counters extends Pages {
     this.setInt(row, I.minute, minute);
     this.setInt(row, I.span, span);
     this.setInt(row, I.before, before);
+    this.append(span === 1 ? 0 : 1, row);
+    if (span !== 1) this.tens.add(tenHash(queue, minute), row);
+    return row;
+  }
+
+  private append(list: number, row: number): void {
     this.setInt(row, I.next, -1);
-    const list = span === 1 ? 0 : 1;
     const tail = this.tails[list];
     if (tail === -1) this.heads[list] = row;
     else {
@@ -191,8 +196,6 @@ export class Counters extends Pages {
       this.setInt(tail, I.next, row);
     }
     this.tails[list] = row;
-    if (list === 1) this.tens.add(tenHash(queue, minute), row);
-    return row;
   }
 
   /** Merges a minute that is a day old into its ten minutes. */
@@ -203,9 +206,16 @@ export class Counters extends Pages {
     if (ten === -1) {
       ten = this.make(queue, minute, tenMinutes, -1);
       for (let i = I.depth; i < I.depth + 5; i++) this.setInt(ten, i, this.int(row, i));
-    } else this.touch(ten);
-    for (let i = Counted.enqueued as number; i < I.depth; i++) this.setInt(ten, i, this.int(ten, i) + this.int(row, i));
-    for (let i = I.wait as number; i < I.run + buckets; i++) this.setInt(ten, i, this.int(ten, i) + this.int(row, i));
+    }
+    this.addCounts(ten, row, 1);
+  }
+
+  /** Adds the counters and histograms of one row to those of another, or subtracts them. */
+  private addCounts(to: number, from: number, sign: 1 | -1): void {
+    this.touch(to);
+    const add = (i: number): void => this.setInt(to, i, this.int(to, i) + sign * this.int(from, i));
+    for (let i = Counted.enqueued as number; i < I.depth; i++) add(i);
+    for (let i = I.wait as number; i < I.run + buckets; i++) add(i);
   }
 
   private findTen(queue: number, minute: number): number {
@@ -237,12 +247,28 @@ export class Counters extends Pages {
     while (this.used > rowsMax) this.drop(this.heads[1] !== -1 ? 1 : 0, queueOf);
   }
 
-  /** Forgets the sums of all queues, because another shard has them. */
-  clearTotals(): void {
-    for (let row = 0; row < this.rows; row++) {
-      if (this.isFree(row) || this.int(row, I.queue) !== 0) continue;
-      this.touch(row);
-      for (let i = Counted.enqueued as number; i < strideBytes / 4; i++) this.setInt(row, i, 0);
+  /** Removes the rows of all queues whose serial is not accepted, and takes them out of the totals. */
+  keepOnly(isKept: (serial: number) => boolean, queueOf: (serial: number) => Queue | undefined): void {
+    for (const list of [0, 1]) {
+      const rows: number[] = [];
+      for (let row = this.heads[list]; row !== -1; row = this.int(row, I.next)) rows.push(row);
+      const totals = new Map(
+        rows.flatMap((row) => (this.int(row, I.queue) === 0 ? [[this.int(row, I.minute), row]] : [])),
+      );
+      const kept: number[] = [];
+      for (const row of rows) {
+        const serial = this.int(row, I.queue);
+        if (serial === 0 || isKept(serial)) {
+          this.heads[list] = this.int(row, I.next);
+          kept.push(row);
+          continue;
+        }
+        const total = totals.get(this.int(row, I.minute));
+        if (total !== undefined) this.addCounts(total, row, -1);
+        this.drop(list, queueOf);
+      }
+      this.tails[list] = -1;
+      for (const row of kept) this.append(list, row);
     }
   }
 

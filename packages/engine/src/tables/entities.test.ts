@@ -164,19 +164,18 @@ test("entities with one key take one place in the hash index, and stay in the or
   const s = new State(options);
   const added = vi.spyOn(HashIndex.prototype, "add");
   onTestFinished(() => added.mockRestore());
-  const rows = Array.from({ length: 50 }, () => add(s, EntityKind.note, "k"));
+  const rows = Array.from({ length: 50 }, () => add(s, EntityKind.document, "k"));
   expect(added).toHaveBeenCalledTimes(1);
-  // The oldest, one in between and the newest come back with their serials, in other rows.
+  // New entities take the rows of the oldest, one in between and the newest.
   const some = [rows[0], rows[20], rows[49]];
-  const serials = rows.map((row) => s.entities.serial(row));
-  const gone = some.map((row) => s.entities.serial(row));
   for (const row of some) s.entities.remove(row);
-  expect(find(s, EntityKind.note, "k")).toBe(rows[1]);
-  for (const serial of gone) s.entities.add(EntityKind.note, noNamespace, bytes("k"), 0, 1, bytes(""), 0, 0, serial);
+  expect(find(s, EntityKind.document, "k")).toBe(rows[1]);
+  const later = some.map(() => add(s, EntityKind.document, "k"));
+  const serials = [...rows.filter((row) => !some.includes(row)), ...later].map((row) => s.entities.serial(row));
   for (const { entities: e } of [s, await again(s)]) {
-    const all = e.all(EntityKind.note, noNamespace, bytes("k"), 0, 1);
+    const all = e.all(EntityKind.document, noNamespace, bytes("k"), 0, 1);
     expect(all.map((row) => e.serial(row))).toEqual(serials);
     for (const row of all) e.remove(row);
-    expect(e.find(EntityKind.note, noNamespace, bytes("k"), 0, 1)).toBe(-1);
+    expect(e.find(EntityKind.document, noNamespace, bytes("k"), 0, 1)).toBe(-1);
   }
 });

@@ -50,7 +50,7 @@ const Change = { added: 112, removed: 113, text: 114, number: 115, integer: 116,
 export class EntityTable extends Pages {
   /** Entities with a timer, by (time, serial). */
   readonly due = new TimerHeap(this, I.timer);
-  /** Serial of the newest entity. Each one is higher by the number of shards. */
+  /** Serial of the newest entity. Each one is higher by `serialStep`. */
   lastSerial: number;
   private readonly index = new KeyIndex(this);
   private readonly heads = new Int32Array(entityKindsMax).fill(-1);
@@ -65,17 +65,17 @@ export class EntityTable extends Pages {
     private readonly seed: number,
     private readonly hash: RollingHash,
     memory: NamespaceMemory,
-    shard: number,
-    private readonly shards: number,
+    serialOffset: number,
+    private readonly serialStep: number,
   ) {
     super(120, I.next);
-    this.lastSerial = shard;
+    this.lastSerial = serialOffset;
     this.counts = new EntityCounts(memory);
   }
 
   /** Serial of the entity that will be added next, for IDs. */
   get nextSerial(): number {
-    return this.lastSerial + this.shards;
+    return this.lastSerial + this.serialStep;
   }
 
   override get bytes(): number {
@@ -84,7 +84,7 @@ export class EntityTable extends Pages {
 
   /**
    * A new entity of a namespace (`noNamespace`: of the server as such); its numbers are 0. `key` need not be unique: `find` gives the
-   * oldest, `all` gives all. `given`: its serial, for a copy from another shard.
+   * oldest, `all` gives all.
    */
   add(
     kind: number,
@@ -95,11 +95,10 @@ export class EntityTable extends Pages {
     text: Uint8Array,
     textStart: number,
     textEnd: number,
-    given = 0,
   ): number {
     ensure(kind > 0 && kind < entityKindsMax, `unknown kind ${kind} of entities`);
     const row = this.allocate();
-    const serial = given === 0 ? (this.lastSerial += this.shards) : this.accept(given);
+    const serial = (this.lastSerial += this.serialStep);
     for (let i = 0; i < 10; i++) super.setNum(row, i, 0);
     for (let i = 0; i < 4; i++) this.setInt(row, I.free + i, 0);
     super.setNum(row, F.serial, serial);
@@ -118,7 +117,9 @@ export class EntityTable extends Pages {
       I.text,
       textEnd === textStart ? 0 : this.arena.put(TextKind.uniqueKey, ownerOfText(row), text, textStart, textEnd) | 0,
     );
-    this.hook(row, kind);
+    this.join(kind, this.tails[kind], row);
+    this.join(kind, row, -1);
+    this.counts.add(kind, this.namespace(row), 1, this.bytesOf(row));
     const hash = this.hashOf(kind, namespace, key, keyStart, keyEnd);
     this.index.add(hash, row, this.oldest(hash, kind, namespace, key, keyStart, keyEnd));
     this.bySerials.set(serial, row);
@@ -128,23 +129,6 @@ export class EntityTable extends Pages {
       hashBytes(hashBytes(kind + namespace * 64, key, keyStart, keyEnd), text, textStart, textEnd),
     );
     return row;
-  }
-
-  /** Later serials are higher, so that the order of serials stays that of creation. */
-  private accept(serial: number): number {
-    const steps = Math.ceil((serial - this.lastSerial) / this.shards);
-    if (steps > 0) this.lastSerial += steps * this.shards;
-    return serial;
-  }
-
-  /** Links a row in the order of serials: at the end, unless it comes from another shard. */
-  private hook(row: number, kind: number): void {
-    let prev = this.tails[kind];
-    while (prev !== -1 && this.serial(prev) > this.serial(row)) prev = this.preceding(prev);
-    const next = prev === -1 ? this.heads[kind] : this.following(prev);
-    this.join(kind, prev, row);
-    this.join(kind, row, next);
-    this.counts.add(kind, this.namespace(row), 1, this.bytesOf(row));
   }
 
   /** Makes two rows neighbours. -1: the end of the list. */

@@ -28,8 +28,6 @@ export const EntityKind = {
   dependencyEdge: 22,
   /** The newest job of one step of a large chain. See `batch/chain-jobs.ts`. */
   chainJob: 23,
-  /** A unique key whose job is in another shard. See `notes/lent-keys.ts`. */
-  lentKey: 24,
   /** A job that a budget holds. Key: its sequence. */
   budgetHold: 30,
   /** What a worker was told. Key: its id. */
@@ -38,15 +36,13 @@ export const EntityKind = {
   keyRole: 50,
   /**
    * The number of a namespace, under which it owns entities. Kept after the namespace is deleted. Key: its name. First
-   * integer: the number.
+   * integer: the number. For the second one, see `state/placement.ts`.
    */
   namespaceNumber: 51,
   /** A member of the cluster, or a former one. Key: its ID in decimal digits. Flag: `Standing`. */
   member: 52,
   /** A session of a browser that has signed out. Key: its user. Text: its ID. Numbers: `EndedSessionNumber`. */
   endedSession: 53,
-  /** An effect on another shard. See `notes/send.ts`. */
-  note: 54,
   /** A small text that a part of the server keeps for a namespace. Key: its name. Numbers: `DocumentNumber`. */
   document: 58,
 } as const;

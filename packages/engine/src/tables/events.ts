@@ -336,13 +336,6 @@ export class Events {
     this.firstSeq = lastSeq + 1;
   }
 
-  /** Forgets all events, because another shard has them. */
-  beginAnew(): void {
-    while (this.firstSeq <= this.lastSeq) this.dropOldest();
-    this.lastSeq = this.at = 0;
-    this.firstSeq = 1;
-  }
-
   /** Adds one event of a snapshot, oldest first, without gaps. */
   restore(
     one: Omit<EventRecord, "type" | "queue" | "workerId" | "reason" | "data"> & {

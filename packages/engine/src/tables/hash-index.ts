@@ -1,4 +1,4 @@
-const shards = 256;
+const partitions = 256;
 
 /**
  * Maps a 32-bit hash to entries of a table. It consists of 256 open-addressing tables that grow one at a time, so that
@@ -10,8 +10,8 @@ export class HashIndex {
   size = 0;
   /** Memory of all tables. A slot has two integers: hash, entry + 1. */
   bytes = 0;
-  private readonly slots: (Int32Array | undefined)[] = new Array<Int32Array | undefined>(shards).fill(undefined);
-  private readonly counts = new Int32Array(shards);
+  private readonly slots: (Int32Array | undefined)[] = new Array<Int32Array | undefined>(partitions).fill(undefined);
+  private readonly counts = new Int32Array(partitions);
   private at = 0;
   private wanted = 0;
   private table: Int32Array = new Int32Array(0);
@@ -46,18 +46,18 @@ export class HashIndex {
   }
 
   add(hash: number, entry: number): void {
-    const shard = hash >>> 24;
-    let table = this.slots[shard];
-    if (table === undefined || (this.counts[shard] + 1) * 8 > table.length * 3) table = this.grow(shard, table);
+    const partition = hash >>> 24;
+    let table = this.slots[partition];
+    if (table === undefined || (this.counts[partition] + 1) * 8 > table.length * 3) table = this.grow(partition, table);
     place(table, hash | 0, entry + 1);
-    this.counts[shard]++;
+    this.counts[partition]++;
     this.size++;
   }
 
   /** Removes this entry, which must exist with this hash. */
   remove(hash: number, entry: number): void {
-    const shard = hash >>> 24;
-    const table = this.slots[shard];
+    const partition = hash >>> 24;
+    const table = this.slots[partition];
     if (table === undefined) return;
     const mask = table.length - 1;
     let at = home(hash, table.length);
@@ -76,15 +76,15 @@ export class HashIndex {
       }
     }
     table[gap + 1] = 0;
-    this.counts[shard]--;
+    this.counts[partition]--;
     this.size--;
   }
 
-  private grow(shard: number, old: Int32Array | undefined): Int32Array {
+  private grow(partition: number, old: Int32Array | undefined): Int32Array {
     const table = new Int32Array(old === undefined ? 16 : old.length * 2);
     if (old !== undefined)
       for (let at = 0; at < old.length; at += 2) if (old[at + 1] !== 0) place(table, old[at], old[at + 1]);
-    this.slots[shard] = table;
+    this.slots[partition] = table;
     this.bytes += table.byteLength - (old?.byteLength ?? 0);
     return table;
   }

@@ -166,6 +166,12 @@ export class IdempotencyTable extends Pages {
       this.forgetEntry(this.oldest);
   }
 
+  /** Forgets the entries of all namespaces that are not accepted. */
+  keepOnly(isKept: (namespace: number) => boolean): void {
+    for (const [number, share] of this.shares)
+      if (!isKept(number % sharesOfNodes)) while (share.entries > 0) this.forgetEntry(share.oldest);
+  }
+
   /** Forgets the oldest entry of a share. */
   private forgetEntry(entry: number): void {
     const text = this.text(entry);

@@ -67,7 +67,7 @@ enum B {
   flags = 111,
 }
 /** Bits of the byte `history`, for which `flags` has no room. */
-const History = { revived: 1, callback: 2, arrived: 4 } as const;
+const History = { revived: 1, callback: 2 } as const;
 /** Fields after the bytes. */
 enum I2 {
   batch = 28,
@@ -188,11 +188,6 @@ export class JobTable extends Pages {
     this.f64[row >>> 10][(row & 1023) * doubles + F.fence] = value;
   }
 
-  /** Orders leases that end at the same time. No two jobs have the same, although a fence of another shard can occur here too. */
-  leaseTie(row: number): number {
-    return this.hasArrived(row) ? -this.seq(row) : this.fence(row);
-  }
-
   /**
    * When it expires unless it is fetched, in Unix milliseconds. Below 0: it was fetched, so this has no effect any
    * more. 0: never.
@@ -276,7 +271,7 @@ export class JobTable extends Pages {
     this.i32[row >>> 10][(row & 1023) * integers + I.worker] = value;
   }
 
-  /** Its unique lock. -1: none. Lower: in another shard. After the job was cleared, another job may own the lock; the lock says which. */
+  /** Its unique lock. -1: none. After the job was cleared, another job may own the lock; the lock says which. */
   lock(row: number): number {
     return this.i32[row >>> 10][(row & 1023) * integers + I.lock];
   }
@@ -365,14 +360,6 @@ export class JobTable extends Pages {
   }
   setRevived(row: number): void {
     this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.revived;
-  }
-
-  /** True: it was moved here from another shard. */
-  hasArrived(row: number): boolean {
-    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] & History.arrived) !== 0;
-  }
-  setArrived(row: number): void {
-    this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.arrived;
   }
 
   /** True: its request has a `callback_url`. */

@@ -18,7 +18,6 @@ export enum Hashed {
   requeued = 21,
   dependencies = requeued,
   priority = 22,
-  movedAway = 23,
   uniqueKey = 32,
   idempotencyKey = 33,
   queueCreated = 64,

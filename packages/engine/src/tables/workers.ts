@@ -135,14 +135,17 @@ export class Workers {
   private forgetOne(): void {
     let worker = this.oldest;
     for (let i = 0; i < lookMax && worker !== undefined; i++, worker = worker.newer) {
-      if (worker.jobs > 0) continue;
-      this.unlink(worker);
-      this.index.remove(this.hashOf(worker), worker.number);
-      this.byNumber[worker.number] = undefined;
-      this.freeNumbers.push(worker.number);
-      this.size--;
-      return;
+      if (worker.jobs === 0) return this.remove(worker);
     }
+  }
+
+  /** Removes a worker that holds no jobs. */
+  remove(worker: Worker): void {
+    this.unlink(worker);
+    this.index.remove(this.hashOf(worker), worker.number);
+    this.byNumber[worker.number] = undefined;
+    this.freeNumbers.push(worker.number);
+    this.size--;
   }
 
   private hashOf({ namespace, name, idBytes }: Worker): number {

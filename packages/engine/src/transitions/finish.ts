@@ -62,7 +62,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
 }
 
 /** Writes the data of a live job as an ArchivedJob. */
-export function putJob(
+function putJob(
   w: Writer,
   s: State,
   row: number,

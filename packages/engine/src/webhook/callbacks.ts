@@ -2,8 +2,6 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeWebhookText } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { webhookPendingOfNamespaceMax } from "../limits.js";
-import { NoteKind } from "../notes/kinds.js";
-import { sendNote } from "../notes/send.js";
 import { textOf } from "../state/command.js";
 import { findOwnEntity } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -49,16 +47,8 @@ export function callBack(s: State, row: number, state: FinishedState, queue: Que
   });
 }
 
-/** The integer of a webhook that is 1 if a shard other than the first one has made it for callbacks. */
-const ofShard = 1;
-
-/** True if this webhook is no copy. The first shard has one with the same ID, or is about to add it. */
-export function isOfThisShard({ entities }: State, hook: number): boolean {
-  return entities.int4(hook, ofShard) === 1;
-}
-
-/** The webhook to which the callbacks of a namespace belong. Callers list and change that of the first shard. */
-export function callbackWebhook(s: State, namespace: number): number {
+/** The webhook to which the callbacks of a namespace belong. */
+function callbackWebhook(s: State, namespace: number): number {
   const { entities } = s;
   const id = encoder.encode(namespace === 0 ? "callbacks" : `callbacks-${s.namespaceNames[namespace]}`);
   const known = findOwnEntity(s, tenantOf(namespace), EntityKind.webhook, id, 0, id.length);
@@ -67,10 +57,6 @@ export function callbackWebhook(s: State, namespace: number): number {
   encodeWebhookText(w, { retryLimit: attemptsDefault, createdMs: s.logTimeMs });
   const made = entities.add(EntityKind.webhook, namespace, id, 0, id.length, w.buf, 0, w.pos);
   entities.setFlag(made, 1);
-  if (s.shard !== 0) {
-    entities.setInt4(made, ofShard, 1);
-    sendNote(s, 0, { kind: NoteKind.addCallbackWebhook, namespace: s.namespaceNames[namespace] });
-  }
   s.outbox.refresh();
   return made;
 }

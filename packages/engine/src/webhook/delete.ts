@@ -2,6 +2,7 @@ import { putText } from "@corvo/gen/corvo/fast/runtime.js";
 import { DeleteWebhookRequestReader, DeleteWebhookResponseTag } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { type Command, textOf } from "../state/command.js";
+import { settingChanged } from "../state/server-settings.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { webhookRow } from "../webhook-namespace.js";
@@ -15,6 +16,7 @@ export function deleteWebhook(s: State, c: Command): Refusal | undefined {
   if (r.idEnd === r.idStart) return refuse("REQUIRED", "id is required", { field: "id" });
   const row = webhookRow(s, r);
   if (row !== -1) {
+    settingChanged(s, s.entities.namespace(row));
     removeWebhook(s, row);
     s.outbox.refresh();
   }

@@ -84,9 +84,9 @@ const encoder = new TextEncoder();
 const config = new WebhookTextReader();
 const w = new Writer(1024);
 
-/** ID of an event. It is the same for all attempts and all webhooks. Each shard has numbers of its own. */
-export function eventId({ shard, shards }: State, type: string, atMs: number, seq: number): string {
-  return entityId(type === gapType ? "gap_" : "evt_", atMs, seq * shards + shard);
+/** ID of an event. It is the same for all attempts and all webhooks. */
+export function eventId({ idOffset, idStep }: State, type: string, atMs: number, seq: number): string {
+  return entityId(type === gapType ? "gap_" : "evt_", atMs, seq * idStep + idOffset);
 }
 
 /**

@@ -5,6 +5,7 @@ import { entityId, limits, lowerAscii, type Refusal, refuse, trimAscii } from "@
 import { type Command, textOf } from "../state/command.js";
 import { defaultNamespace, quotaExceeded } from "../state/namespace-quotas.js";
 import { findEntityAnywhere, fullNameOf, fullNameRefusal } from "../state/resolve.js";
+import { settingChanged, settingsSizeRefusal } from "../state/server-settings.js";
 import type { State } from "../state/state.js";
 import { ownerNumber, tenantName } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -64,6 +65,8 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
     createdMs,
     lastError,
   });
+  const tooLarge = settingsSizeRefusal(s, row === -1 ? owner : entities.namespace(row), row, w.pos);
+  if (tooLarge !== undefined) return tooLarge;
   if (row === -1) {
     const id =
       r.idEnd === r.idStart
@@ -72,6 +75,7 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
     row = entities.add(EntityKind.webhook, owner, id, 0, id.length, w.buf, 0, w.pos);
   } else entities.setText(row, w.buf, 0, w.pos);
   entities.setFlag(row, r.enabled ? 1 : 0);
+  settingChanged(s, entities.namespace(row));
   s.outbox.refresh();
   if (!s.answering) return undefined;
   putText(s.out, SetWebhookResponseTag.status, "ok");

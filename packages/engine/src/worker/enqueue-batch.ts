@@ -15,7 +15,7 @@ import { type Command, putJobIdField, staleLookup, textOf } from "../state/comma
 import { findQueue, queueQuota, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { areAlike } from "./alike-jobs.js";
-import { checkItem, EnqueueOutcome, type Inserted, insertChecked, noMemoryFor, placeRefusal } from "./enqueue.js";
+import { checkItem, EnqueueOutcome, type Inserted, insertChecked, noMemoryFor } from "./enqueue.js";
 import { ItemKeys, reused } from "./request-ids.js";
 
 const reader = new EnqueueBatchRequestReader();
@@ -131,7 +131,6 @@ function itemRefusal(s: State, seen: SeenItems, found: number): Refusal | undefi
   const known = found > 0;
   return (
     checkItem(s, item) ??
-    placeRefusal(s, item) ??
     (known ? undefined : relationsRefusal(s, item)) ??
     checkRequestId(found, seen.ids) ??
     (s.depthLimits > 0 ? seen.depth.refusal(s, item, known) : undefined) ??

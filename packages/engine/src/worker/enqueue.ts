@@ -1,25 +1,19 @@
 import { putInt32, putText, putUint64, WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse, Verb } from "@corvo/protocol";
-import { awaitedAgain } from "../batch/dependencies.js";
+import { durationMs, limits, type Refusal, rangeIs, refuse } from "@corvo/protocol";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
-import { sendMember } from "../batch/steps-elsewhere.js";
 import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
-import { NoteKind } from "../notes/kinds.js";
-import { sendNote } from "../notes/send.js";
-import { fullNameFor, shardOfFullName, shardOfName } from "../notes/shard-of.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter } from "../state/lists.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { createQueue, findEntityOf, findQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
+import { createQueue, findQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { countEnqueued } from "../state/statistics.js";
-import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
+import { tenantOf, unknownNamespace } from "../state/tenant.js";
 import { TextKind } from "../tables/arena.js";
-import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { heldLock, takeKey } from "../unique-key.js";
@@ -30,7 +24,6 @@ export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused:
 const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
 const reader = new EnqueueRequestReader();
-const encoder = new TextEncoder();
 const timestamp = new TimestampReader();
 const agent = new AgentConfigReader();
 
@@ -70,33 +63,26 @@ export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefi
  * time; else it is pending.
  */
 export function insert(s: State, r: EnqueueRequestReader): Inserted | Refusal {
-  return addForQueue(s, r, undefined, false);
+  return addForQueue(s, r, false);
 }
 
 /** The same for a job whose relations and queue quota were checked at the start of its command. */
 export function insertChecked(s: State, r: EnqueueRequestReader): Inserted | Refusal {
-  return addForQueue(s, r, undefined, true);
+  return addForQueue(s, r, true);
 }
 
-/** The same for a job that a step in another shard has checked, and for which it has given out this ID. */
-export function insertGiven(s: State, r: EnqueueRequestReader, given: JobNumbers): Inserted | Refusal {
-  return addForQueue(s, r, given, true);
-}
-
-function addForQueue(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, isChecked: boolean) {
+function addForQueue(s: State, r: EnqueueRequestReader, isChecked: boolean) {
   const { tenant } = s;
-  if (!tenant.allNamespaces) return add(s, r, given, isChecked);
+  if (!tenant.allNamespaces) return add(s, r, isChecked);
   s.tenant = tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd);
   try {
-    return add(s, r, given, isChecked);
+    return add(s, r, isChecked);
   } finally {
     s.tenant = tenant;
   }
 }
 
-type JobNumbers = Pick<Inserted, "seq" | "createdMs">;
-
-function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, isChecked: boolean): Inserted | Refusal {
+function add(s: State, r: EnqueueRequestReader, isChecked: boolean): Inserted | Refusal {
   const { jobs } = s;
   const { buf } = r;
   const known = findQueue(s, buf, r.queueStart, r.queueEnd);
@@ -104,12 +90,10 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   if (refusal !== undefined) return refusal;
   const dueMs = dueOf(s, r);
   if (r.hasAgent) agent.read(buf, r.agentStart, r.agentEnd);
-  if (known === undefined && isForElsewhere(s, r))
-    return placedVerbs.has(s.command.verb) ? inOtherShard : addElsewhere(s, r, dueMs);
   const joins = hasRelations(s, r);
   const no = joins && !isChecked ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
-  const again = given === undefined ? heldIdempotencyKey(s, r) : -1;
+  const again = heldIdempotencyKey(s, r);
   if (again !== -1) return holderOf(s, again);
   const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd, isChecked);
   if ("refused" in queue) return queue;
@@ -117,30 +101,28 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   const unique = r.uniqueKeyEnd > r.uniqueKeyStart;
   const holder = unique ? heldLock(s, queue, r) : -1;
   if (holder !== -1) {
-    const job = { seq: s.locks.seq(holder), createdMs: s.locks.createdMs(holder) };
-    takeIdempotencyKey(s, job, queue.namespace, r);
-    return { outcome: EnqueueOutcome.duplicate, ...job };
+    const duplicate = holderOf(s, holder);
+    takeIdempotencyKey(s, duplicate, queue.namespace, r);
+    return duplicate;
   }
-  const seq = given?.seq ?? (s.lastSeq += s.shards);
-  const nowMs = s.logTimeMs;
-  const createdMs = given?.createdMs ?? nowMs;
+  const seq = (s.lastSeq += s.idStep);
+  const createdMs = s.logTimeMs;
   const row = jobs.add(seq);
   jobs.setCreatedMs(row, createdMs);
   jobs.setPriority(row, priorityOf(buf, r.priorityStart, r.priorityEnd));
   jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault);
   jobs.setDueMs(row, dueMs);
-  jobs.setExpireMs(row, expiryOf(r, Math.max(nowMs, dueMs)));
+  jobs.setExpireMs(row, expiryOf(r, Math.max(createdMs, dueMs)));
   jobs.setRequest(row, joins ? linkJob(s, row, r) : s.arena.put(TextKind.request, row, buf, r.start, r.end));
   s.sequences.set(seq, row);
   if (r.hasAgent) jobs.setFlags(row, jobs.flags(row) | JobFlag.agent);
   if (r.callbackUrlEnd > r.callbackUrlStart && !r.hasEnding) jobs.setHasCallback(row);
-  if (given !== undefined) awaitedAgain(s, row); // its ID was known before it arrived
   if (unique) takeKey(s, row, queue, r);
   takeIdempotencyKey(s, { seq, createdMs }, queue.namespace, r);
   enter(s, row, queue, dueMs > 0 ? JobState.scheduled : JobState.pending);
   countJobMemory(s, row, 1);
   countEnqueued(s, queue);
-  s.events.add(EventType.enqueued, seq, createdMs, queue, nowMs);
+  s.events.add(EventType.enqueued, seq, createdMs, queue, createdMs);
   if (r.hasEnding) {
     endNew(s, row, r);
     return { outcome: EnqueueOutcome.ended, seq, createdMs };
@@ -148,48 +130,8 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
-export function holderOf({ locks }: State, lock: number): Inserted {
+function holderOf({ locks }: State, lock: number): Inserted {
   return { outcome: EnqueueOutcome.duplicate, seq: locks.seq(lock), createdMs: locks.createdMs(lock) };
-}
-
-/** The server sends their jobs to the right shard. As notes, these would skip its checks. */
-const placedVerbs: ReadonlySet<Verb> = new Set([Verb.ENQUEUE, Verb.ENQUEUE_BATCH, Verb.LIFECYCLE]);
-const inOtherShard = refuse("UNSUPPORTED", "the queue belongs to another shard", { field: "queue" });
-
-/** Why this command cannot add a job to the queue of this request in this shard. */
-export function placeRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  if (s.shards === 1 || !placedVerbs.has(s.command.verb)) return undefined;
-  return findQueue(s, r.buf, r.queueStart, r.queueEnd) === undefined && isForElsewhere(s, r) ? inOtherShard : undefined;
-}
-
-/** A new queue of another shard: the server sends all other jobs to their shard itself. */
-function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
-  return s.shards > 1 && shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard;
-}
-
-/**
- * A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. The server has brought its
- * idempotency key and a part of its batch here. For keys that belong to the queue, see `notes/step-jobs.ts`.
- */
-function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserted {
-  const again = heldIdempotencyKey(s, r);
-  if (again !== -1) return holderOf(s, again);
-  s.change();
-  const seq = (s.lastSeq += s.shards);
-  const createdMs = s.logTimeMs;
-  const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
-  const namespace = namespaceIn(queue) || "default";
-  const scoped = s.tenant.inScope !== undefined;
-  // With a unique key, only the other shard knows which job gets the idempotency key.
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart && !scoped && r.uniqueKeyEnd === r.uniqueKeyStart) {
-    const number = numberedNamespace(s, encoder.encode(namespace), 0, namespace.length);
-    if (number !== unknownNamespace) takeIdempotencyKey(s, { seq, createdMs }, number, r);
-  }
-  const note = { namespace, request: r.buf.slice(r.start, r.end), seq, createdMs, scoped };
-  const batch = findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd);
-  if (batch === -1) sendNote(s, shardOfFullName(s, queue), { ...note, kind: NoteKind.addJob });
-  else sendMember(s, batch, shardOfFullName(s, queue), { ...note, kind: NoteKind.addStep });
-  return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
 /** What makes an item impossible whatever else there is. Validation has said most of it before; here it keeps a bad entry from doing harm. */

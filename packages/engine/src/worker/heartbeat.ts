@@ -132,7 +132,7 @@ export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNe
   if ((jobs.flags(row) & JobFlag.agent) !== 0) dueMs = withinIteration(s, row, dueMs);
   jobs.keep(row);
   jobs.setDueMs(row, dueMs);
-  s.leases.move(row, dueMs, jobs.leaseTie(row));
+  s.leases.move(row, dueMs, jobs.fence(row));
   s.hash.mix(Hashed.leaseExtended, jobs.seq(row), dueMs);
   const change = edit.clear(buf);
   if (update.progressJsonEnd > update.progressJsonStart) {

@@ -6,7 +6,7 @@ import {
   LifecycleStreamResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
-import { dependenciesUnknown } from "../batch/dependencies.js";
+import { dependenciesUnknown, parentRefusal } from "../batch/dependencies.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup } from "../state/command.js";
 import { isWorkSpent } from "../state/command-work.js";
@@ -112,7 +112,8 @@ function knowsDependencies(s: State, r: LifecycleStreamRequestReader): boolean {
       badMessage(cause); // throws errors that are not caused by the item; the item itself is refused later
       continue;
     }
-    if (item.dependsOnCount > 0 && dependenciesUnknown(s, item)) return false;
+    if ((item.dependsOnCount > 0 && dependenciesUnknown(s, item)) || parentRefusal(s, item) === staleLookup)
+      return false;
   }
   return true;
 }

@@ -199,29 +199,3 @@ export const ItemKeys = {
     s.hash.mix(Hashed.itemKept, seq, outcome);
   },
 };
-
-const stepResultVerb = 254;
-const encoder = new TextEncoder();
-
-function stepResultKey(namespace: number, jobId: string): number {
-  return makeKey(stepResultVerb, namespace, encoder.encode(jobId), 0, jobId.length);
-}
-
-/** Jobs that stand in place of those to which a step in another shard has given IDs. Kept as long as the response of the step. */
-export const StepResults = {
-  keep(s: State, jobId: string, { outcome, createdMs, seq }: Inserted): void {
-    const { namespace } = s.tenant;
-    const bytes = stepResultKey(namespace, jobId);
-    if (s.remembered.find(key, bytes) !== -1) return;
-    answerNumbers.set([outcome, createdMs, seq]);
-    s.remembered.add(namespace, key, bytes, hash.fill(0), 0, answer, 0, answer.length, s.logTimeMs);
-    s.hash.mix(Hashed.itemKept, seq, outcome);
-  },
-
-  find(s: State, namespace: number, jobId: string): Inserted | undefined {
-    const entry = s.remembered.find(key, stepResultKey(namespace, jobId));
-    if (entry === -1) return undefined;
-    answer.set(s.remembered.answer(entry));
-    return ItemKeys.recall();
-  },
-};

@@ -37,7 +37,6 @@ export interface Rest {
   namespace: string;
   principal: string;
   queueScope: string;
-  keyEpoch: number;
   requestHash: Uint8Array | undefined;
   body: Uint8Array;
 }
@@ -66,7 +65,6 @@ export function restOf(logged: CommandReader, c: Command, done: number): Rest {
     namespace: textOf(buf, logged.namespaceStart, logged.namespaceEnd),
     principal: textOf(buf, logged.principalStart, logged.principalEnd),
     queueScope: textOf(buf, logged.queueScopeStart, logged.queueScopeEnd),
-    keyEpoch: logged.keyEpoch,
     requestHash: requestHashEnd > requestHashStart ? buf.slice(requestHashStart, requestHashEnd) : undefined,
     body: w.view(),
   };

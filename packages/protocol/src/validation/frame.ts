@@ -186,7 +186,7 @@ export class FrameCheck {
   }
 }
 
-/** More than the names of any valid fetch. Without a fetch nothing else checks them, and each shard would log them. */
+/** More than the names of any valid fetch. Without a fetch nothing else checks them, and the log would store them. */
 const fetchBytesMax = 64 * 1024;
 
 function fetchBytes(r: LifecycleStreamRequestReader): number {

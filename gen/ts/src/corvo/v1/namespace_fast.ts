@@ -5,13 +5,15 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { doubleAt, putBool, putDouble, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
+import { doubleAt, putBool, putDouble, putInt32, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
 
 
 /** Reads corvo.v1.CreateNamespaceRequest. */
 export class CreateNamespaceRequestReader extends Reader {
   nameStart = 0;
   nameEnd = 0;
+  shard = 0;
+  hasShard = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -23,6 +25,8 @@ export class CreateNamespaceRequestReader extends Reader {
     this.hasUnknown = false;
     this.nameStart = 0;
     this.nameEnd = 0;
+    this.shard = 0;
+    this.hasShard = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -61,6 +65,22 @@ export class CreateNamespaceRequestReader extends Reader {
           this.nameEnd = pos += n;
           break;
         }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.shard = b;
+          } else {
+            this.pos = pos;
+            this.shard = this.varint32() | 0;
+            pos = this.pos;
+          }
+          this.hasShard = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -86,8 +106,8 @@ export class CreateNamespaceRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -112,6 +132,7 @@ export class CreateNamespaceRequestReader extends Reader {
 /** Tags of corvo.v1.CreateNamespaceRequest for the put functions. */
 export const CreateNamespaceRequestTag = {
   name: 10,
+  shard: 16,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -119,6 +140,7 @@ export const CreateNamespaceRequestTag = {
 /** What `encodeCreateNamespaceRequest` writes. What is absent or zero is not written. */
 export interface CreateNamespaceRequestInit {
   name?: string | Uint8Array;
+  shard?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -126,6 +148,7 @@ export interface CreateNamespaceRequestInit {
 /** Writes the fields of corvo.v1.CreateNamespaceRequest, without a length before them. */
 export function encodeCreateNamespaceRequest(w: Writer, init: CreateNamespaceRequestInit): void {
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.shard !== undefined) putInt32(w, 16, init.shard);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }

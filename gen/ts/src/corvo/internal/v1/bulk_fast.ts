@@ -35,8 +35,6 @@ export class BulkStartCommandReader extends Reader {
   unchangedSinceIndex = -0;
   unchangedSinceIndexLo = -0;
   unchangedSinceIndexHi = -0;
-  idStart = 0;
-  idEnd = 0;
   requestIdStart = 0;
   requestIdEnd = 0;
 
@@ -68,8 +66,6 @@ export class BulkStartCommandReader extends Reader {
     this.unchangedSinceIndex = 0;
     this.unchangedSinceIndexLo = 0;
     this.unchangedSinceIndexHi = 0;
-    this.idStart = 0;
-    this.idEnd = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     let seen = 0;
@@ -277,24 +273,6 @@ export class BulkStartCommandReader extends Reader {
           }
           break;
         }
-        case 11: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.idEnd !== 0) this.hasUnknown = true;
-          this.idStart = pos;
-          this.idEnd = pos += n;
-          break;
-        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -339,7 +317,6 @@ export const BulkStartCommandTag = {
   spreadMs: 64,
   note: 74,
   unchangedSinceIndex: 80,
-  id: 90,
   requestId: 882,
 } as const;
 
@@ -355,7 +332,6 @@ export interface BulkStartCommandInit {
   spreadMs?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
-  id?: string | Uint8Array;
   requestId?: string | Uint8Array;
 }
 
@@ -371,7 +347,6 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 64, init.spreadMs);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 74, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 80, init.unchangedSinceIndex);
-  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 90, init.id);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
 }
 

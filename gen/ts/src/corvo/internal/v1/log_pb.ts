@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMiuQEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCRIRCglrZXlfZXBvY2gYCCABKA06Bpq1GAIIASIoCg9LZXlFcG9jaENvbW1hbmQSDQoFZXBvY2gYASABKA06Bpq1GAIIASJDCg9Db3B5S2V5c0NvbW1hbmQSKAoEa2V5cxgBIAMoCzIaLmNvcnZvLmludGVybmFsLnYxLktleUNvcHk6Bpq1GAIIASJ5CgdLZXlDb3B5EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgMEgsKA3NlcRgDIAEoBBIcCgpjcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxIaCgh1bnRpbF9tcxgFIAEoBEIIirUYBDICbXM6Bpq1GAIIASJECgxOb3Rlc0NvbW1hbmQSDgoGc291cmNlGAEgASgNEg0KBWZpcnN0GAIgASgEEg0KBW5vdGVzGAMgAygMOgaatRgCCAEiQAoVTm90ZXNEZWxpdmVyZWRDb21tYW5kEg4KBnRhcmdldBgBIAEoDRIPCgd0aHJvdWdoGAIgASgEOgaatRgCCAEilgMKBE5vdGUSKQoEa2luZBgBIAEoDjIbLmNvcnZvLmludGVybmFsLnYxLk5vdGVLaW5kEhEKCW5hbWVzcGFjZRgCIAEoCRILCgNzZXEYAyABKAQSHAoKY3JlYXRlZF9tcxgEIAEoBEIIirUYBDICbXMSDwoHcmVxdWVzdBgFIAEoDBIQCghiYXRjaF9pZBgGIAEoCRIRCglzdWNjZWVkZWQYByABKAQSDgoGZmFpbGVkGAggASgEEhEKCWNhbmNlbGxlZBgJIAEoBBIPCgdkZWxldGVkGAogASgEEhIKCmV2ZXJ5d2hlcmUYCyABKAgSDQoFbW92ZWQYDCABKAwSLQoGYnVkZ2V0GA0gASgLMh0uY29ydm8uaW50ZXJuYWwudjEuQnVkZ2V0TmV3cxIOCgZzZWFsZWQYDiABKAgSDQoFc3RlcHMYDyABKA0SGQoHa2VlcF9tcxgQIAEoBEIIirUYBDICbXMSDgoGc2NvcGVkGBEgASgIEhcKD2JhdGNoX25hbWVzcGFjZRgSIAEoCToGmrUYAggBIrEBCgpCdWRnZXROZXdzEgwKBG5hbWUYASABKAwSDgoGb3JpZ2luGAIgASgEEgsKA2RheRgDIAEoDRITCgtzcGVudF9uYW5vcxgEIAEoARITCgtkYWlseV9uYW5vcxgFIAEoARIVCg1wZXJfam9iX25hbm9zGAYgASgBEhEKCW9uX2V4Y2VlZBgHIAEoDRINCgVzY29wZRgIIAEoDRINCgVxdWV1ZRgJIAEoCToGmrUYAggBIs0BCghNb3ZlZEpvYhIOCgZyZWNvcmQYASABKAwSGAoGZHVlX21zGAIgASgEQgiKtRgEMgJtcxIQCghwcmlvcml0eRgDIAEoDRITCgttYXhfcmV0cmllcxgEIAEoDRIPCgdmZXRjaGVkGAUgASgIEg0KBWZsYWdzGAYgASgNEhIKCmRlcGVuZHNfb24YByADKAkSEQoJa2V5X3NoYXJkGAggASgNEhIKCmNoYWluX2ZsYWcYCSABKA0SDQoFbGVhc2UYCiABKAw6Bpq1GAIIASK6AQoKTW92ZWRMZWFzZRIcCgpzZXJ2aW5nX21zGAEgASgEQgiKtRgEMgJtcxIaCghsZWFzZV9tcxgCIAEoDUIIirUYBDICbXMSGAoQd29ya2VyX25hbWVzcGFjZRgDIAEoCRIRCgl3b3JrZXJfaWQYBCABKAwSEAoIaG9zdG5hbWUYBSABKAwSDwoHdmVyc2lvbhgGIAEoDBIaCghoZWFyZF9tcxgHIAEoBEIIirUYBDICbXM6Bpq1GAIIASI7ChBCYXRjaFBhcnRDb21tYW5kEhAKCGJhdGNoX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNOgaatRgCCAEiZAoVU2hhcmVkU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2hhcmVkU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEOgaatRgCCAEikwEKDVNoYXJlZFNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSEQoJbmFtZXNwYWNlGAMgASgJEgwKBG5hbWUYBCABKAwSDwoHY29udGVudBgFIAEoDBIMCgRmbGFnGAYgASgNEhwKCmNyZWF0ZWRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEiNwoRTGVhZGVyc2hpcENvbW1hbmQSGgoIcGF1c2VfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEiTgoQU3RhdGVIYXNoQ29tbWFuZBINCgVpbmRleBgBIAEoBBIQCghoYXNoX2xvdxgCIAEoDRIRCgloYXNoX2hpZ2gYAyABKA06Bpq1GAIIASI5CgxQdXJnZUNvbW1hbmQSIQoPZW5kZWRfYmVmb3JlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk8KFFNjaGVkdWxlU2xvdHNDb21tYW5kEi8KBXNsb3RzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90czoGmrUYAggBIi8KDFNjaGVkdWxlU2xvdBIXCgVhdF9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASLPAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXM6Bpq1GAIIASKYAQoSRmluaXNoZWRKb2JDb21tYW5kEg8KB3JlcXVlc3QYASABKAwSFAoMYXJjaGl2ZWRfam9iGAIgASgMEg8KB3NlZ21lbnQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEjIKBm90aGVycxgFIAMoCzIiLmNvcnZvLmludGVybmFsLnYxLkZpbmlzaGVkSm9iRmFjdDoGmrUYAggBIoMBCg9GaW5pc2hlZEpvYkZhY3QSCwoDc2VxGAEgASgEEg0KBXN0YXRlGAIgASgNEhwKCmNyZWF0ZWRfbXMYAyABKARCCIq1GAQyAm1zEg0KBXF1ZXVlGAQgASgMEg8KB3NlZ21lbnQYBSABKA0SDgoGb2Zmc2V0GAYgASgNOgaatRgCCAEq+w0KBFZlcmISFAoQVkVSQl9VTlNQRUNJRklFRBAAEhAKDFZFUkJfRU5RVUVVRRABEhYKElZFUkJfRU5RVUVVRV9CQVRDSBACEg4KClZFUkJfRkVUQ0gQAxIUChBWRVJCX0ZFVENIX0JBVENIEAQSDAoIVkVSQl9BQ0sQBRISCg5WRVJCX0FDS19CQVRDSBAGEg0KCVZFUkJfRkFJTBAHEhIKDlZFUkJfSEVBUlRCRUFUEAgSEgoOVkVSQl9MSUZFQ1lDTEUQCRIOCgpWRVJCX1JFVFJZEAoSDwoLVkVSQl9DQU5DRUwQCxINCglWRVJCX0hPTEQQDBIQCgxWRVJCX0FQUFJPVkUQDRIPCgtWRVJCX1JFSkVDVBAOEg0KCVZFUkJfTU9WRRAPEg8KC1ZFUkJfREVMRVRFEBASFAoQVkVSQl9QQVVTRV9RVUVVRRAREhUKEVZFUkJfUkVTVU1FX1FVRVVFEBISFAoQVkVSQl9EUkFJTl9RVUVVRRATEhQKEFZFUkJfQ0xFQVJfUVVFVUUQFBIWChJWRVJCX0RFU1RST1lfUVVFVUUQFRIYChRWRVJCX1NFVF9DT05DVVJSRU5DWRAWEhUKEVZFUkJfU0VUX1RIUk9UVExFEBcSGAoUVkVSQl9SRU1PVkVfVEhST1RUTEUQGBIVChFWRVJCX1BVVF9TQ0hFRFVMRRAiEhgKFFZFUkJfREVMRVRFX1NDSEVEVUxFECMSFwoTVkVSQl9QQVVTRV9TQ0hFRFVMRRAkEhgKFFZFUkJfUkVTVU1FX1NDSEVEVUxFECUSFQoRVkVSQl9SVU5fU0NIRURVTEUQJhIYChRWRVJCX1NFVF9ERVBUSF9MSU1JVBAnEhgKFFZFUkJfU0VUX0VSUk9SX0dST1VQECESDQoJVkVSQl9TVEVQECgSEAoMVkVSQl9SRUxFQVNFECkSEwoPVkVSQl9CVUxLX1NUQVJUECoSFAoQVkVSQl9CVUxLX0NBTkNFTBArEhgKFFZFUkJfQ0hBTkdFX1BSSU9SSVRZECwSEAoMVkVSQl9SRVFVRVVFEC0SFAoQVkVSQl9TRVRfV0VCSE9PSxAvEhcKE1ZFUkJfREVMRVRFX1dFQkhPT0sQMBIaChZWRVJCX1JFREVMSVZFUl9XRUJIT09LEDESFQoRVkVSQl9URVNUX1dFQkhPT0sQMhIVChFWRVJCX0NSRUFURV9CQVRDSBAZEhMKD1ZFUkJfU0VBTF9CQVRDSBAaEg8KC1ZFUkJfUkVQTEFZEBwSEwoPVkVSQl9TRVRfQlVER0VUEB0SFgoSVkVSQl9ERUxFVEVfQlVER0VUEB4SEwoPVkVSQl9TRVRfUE9MSUNZEB8SFgoSVkVSQl9ERUxFVEVfUE9MSUNZECASFAoQVkVSQl9TRVRfQVBJX0tFWRAzEhcKE1ZFUkJfREVMRVRFX0FQSV9LRVkQNBIRCg1WRVJCX1NFVF9ST0xFEDUSFAoQVkVSQl9ERUxFVEVfUk9MRRA2EhQKEFZFUkJfQVNTSUdOX1JPTEUQNxIWChJWRVJCX1VOQVNTSUdOX1JPTEUQOBIZChVWRVJCX0NSRUFURV9OQU1FU1BBQ0UQORIZChVWRVJCX0RFTEVURV9OQU1FU1BBQ0UQOhIhCh1WRVJCX1NFVF9OQU1FU1BBQ0VfUkFURV9MSU1JVBA7EhkKFVZFUkJfU0VUX1NTT19TRVRUSU5HUxA8EhUKEVZFUkJfUVVJRVRfV09SS0VSED0SFAoQVkVSQl9TVE9QX1dPUktFUhA+EhYKElZFUkJfUkVTVU1FX1dPUktFUhA/Eg0KCVZFUkJfVElDSxBAEhMKD1ZFUkJfTEVBREVSU0hJUBBBEhMKD1ZFUkJfU1RBVEVfSEFTSBBCEg4KClZFUkJfUFVSR0UQQxIXChNWRVJCX1NDSEVEVUxFX1NMT1RTEEQSEwoPVkVSQl9CVUxLX0NIVU5LEEgSGgoWVkVSQl9XRUJIT09LX0RFTElWRVJFRBBMEg4KClZFUkJfQVVESVQQUBISCg5WRVJCX0tFWVNfVVNFRBBREhQKEFZFUkJfQVVUSF9TRUNSRVQQUhIUChBWRVJCX0VORF9TRVNTSU9OEFMSEwoPVkVSQl9TRVRfTUVNQkVSEFQSFgoSVkVSQl9SRU1PVkVfTUVNQkVSEFUSDgoKVkVSQl9OT1RFUxBWEhgKFFZFUkJfTk9URVNfREVMSVZFUkVEEFcSEwoPVkVSQl9CQVRDSF9QQVJUEFgSGAoUVkVSQl9TSEFSRURfU0VUVElOR1MQWRIVChFWRVJCX1BVVF9ET0NVTUVOVBBaEhIKDlZFUkJfS0VZX0VQT0NIEFsSEgoOVkVSQl9DT1BZX0tFWVMQXCqSBQoITm90ZUtpbmQSGQoVTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASFQoRTk9URV9LSU5EX0FERF9KT0IQARIcChhOT1RFX0tJTkRfQ0FMTEJBQ0tfQURERUQQAhIXChNOT1RFX0tJTkRfV0FUQ0hfSk9CEAMSGwoXTk9URV9LSU5EX0pPQl9DT01QTEVURUQQBBIaChZOT1RFX0tJTkRfQkFUQ0hfU0VBTEVEEAUSGAoUTk9URV9LSU5EX1BBUlRfRU5ERUQQBhIWChJOT1RFX0tJTkRfVEFLRV9KT0IQBxIbChdOT1RFX0tJTkRfVEFLRV9TQ0hFRFVMRRAIEhgKFE5PVEVfS0lORF9QVVRfQlVER0VUEAkSGQoVTk9URV9LSU5EX0RST1BfQlVER0VUEAoSGgoWTk9URV9LSU5EX0JVREdFVF9TUEVOVBALEhwKGE5PVEVfS0lORF9CVURHRVRfUkVBQ0hFRBAMEhkKFU5PVEVfS0lORF9VTldBVENIX0pPQhANEiIKHk5PVEVfS0lORF9BRERfQ0FMTEJBQ0tfV0VCSE9PSxAOEhYKEk5PVEVfS0lORF9BRERfU1RFUBAPEhoKFk5PVEVfS0lORF9KT0JfTk9UX0hFUkUQEBIYChROT1RFX0tJTkRfUkVUVVJOX0tFWRAREhYKEk5PVEVfS0lORF9EUk9QX0tFWRASEhcKE05PVEVfS0lORF9DTEFJTV9LRVkQExIWChJOT1RFX0tJTkRfS0VZX0xFTlQQFBIaChZOT1RFX0tJTkRfQ09VTlRfTUVNQkVSEBUSHAoYTk9URV9LSU5EX01FTUJFUl9SRVZJVkVEEBYSFgoSTk9URV9LSU5EX1JVTl9TTE9UEBdCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMipgEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCToGmrUYAggBImQKFVNlcnZlclNldHRpbmdzQ29tbWFuZBIyCghzZXR0aW5ncxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNlcnZlclNldHRpbmcSDwoHdmVyc2lvbhgCIAEoBDoGmrUYAggBIoEBCg1TZXJ2ZXJTZXR0aW5nEgwKBGtpbmQYASABKA0SDgoGc2VyaWFsGAIgASgEEgoKAmlkGAMgASgJEg8KB2NvbnRlbnQYBCABKAwSDwoHZW5hYmxlZBgFIAEoCBIcCgpjcmVhdGVkX21zGAYgASgEQgiKtRgEMgJtczoGmrUYAggBIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEiOQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASJPChRTY2hlZHVsZVNsb3RzQ29tbWFuZBIvCgVzbG90cxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdHM6Bpq1GAIIASIvCgxTY2hlZHVsZVNsb3QSFwoFYXRfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEizwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEimAEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3Q6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKq4NCgRWZXJiEhQKEFZFUkJfVU5TUEVDSUZJRUQQABIQCgxWRVJCX0VOUVVFVUUQARIWChJWRVJCX0VOUVVFVUVfQkFUQ0gQAhIOCgpWRVJCX0ZFVENIEAMSFAoQVkVSQl9GRVRDSF9CQVRDSBAEEgwKCFZFUkJfQUNLEAUSEgoOVkVSQl9BQ0tfQkFUQ0gQBhINCglWRVJCX0ZBSUwQBxISCg5WRVJCX0hFQVJUQkVBVBAIEhIKDlZFUkJfTElGRUNZQ0xFEAkSDgoKVkVSQl9SRVRSWRAKEg8KC1ZFUkJfQ0FOQ0VMEAsSDQoJVkVSQl9IT0xEEAwSEAoMVkVSQl9BUFBST1ZFEA0SDwoLVkVSQl9SRUpFQ1QQDhINCglWRVJCX01PVkUQDxIPCgtWRVJCX0RFTEVURRAQEhQKEFZFUkJfUEFVU0VfUVVFVUUQERIVChFWRVJCX1JFU1VNRV9RVUVVRRASEhQKEFZFUkJfRFJBSU5fUVVFVUUQExIUChBWRVJCX0NMRUFSX1FVRVVFEBQSFgoSVkVSQl9ERVNUUk9ZX1FVRVVFEBUSGAoUVkVSQl9TRVRfQ09OQ1VSUkVOQ1kQFhIVChFWRVJCX1NFVF9USFJPVFRMRRAXEhgKFFZFUkJfUkVNT1ZFX1RIUk9UVExFEBgSFQoRVkVSQl9QVVRfU0NIRURVTEUQIhIYChRWRVJCX0RFTEVURV9TQ0hFRFVMRRAjEhcKE1ZFUkJfUEFVU0VfU0NIRURVTEUQJBIYChRWRVJCX1JFU1VNRV9TQ0hFRFVMRRAlEhUKEVZFUkJfUlVOX1NDSEVEVUxFECYSGAoUVkVSQl9TRVRfREVQVEhfTElNSVQQJxIYChRWRVJCX1NFVF9FUlJPUl9HUk9VUBAhEg0KCVZFUkJfU1RFUBAoEhAKDFZFUkJfUkVMRUFTRRApEhMKD1ZFUkJfQlVMS19TVEFSVBAqEhQKEFZFUkJfQlVMS19DQU5DRUwQKxIYChRWRVJCX0NIQU5HRV9QUklPUklUWRAsEhAKDFZFUkJfUkVRVUVVRRAtEhQKEFZFUkJfU0VUX1dFQkhPT0sQLxIXChNWRVJCX0RFTEVURV9XRUJIT09LEDASGgoWVkVSQl9SRURFTElWRVJfV0VCSE9PSxAxEhUKEVZFUkJfVEVTVF9XRUJIT09LEDISFQoRVkVSQl9DUkVBVEVfQkFUQ0gQGRITCg9WRVJCX1NFQUxfQkFUQ0gQGhIPCgtWRVJCX1JFUExBWRAcEhMKD1ZFUkJfU0VUX0JVREdFVBAdEhYKElZFUkJfREVMRVRFX0JVREdFVBAeEhMKD1ZFUkJfU0VUX1BPTElDWRAfEhYKElZFUkJfREVMRVRFX1BPTElDWRAgEhQKEFZFUkJfU0VUX0FQSV9LRVkQMxIXChNWRVJCX0RFTEVURV9BUElfS0VZEDQSEQoNVkVSQl9TRVRfUk9MRRA1EhQKEFZFUkJfREVMRVRFX1JPTEUQNhIUChBWRVJCX0FTU0lHTl9ST0xFEDcSFgoSVkVSQl9VTkFTU0lHTl9ST0xFEDgSGQoVVkVSQl9DUkVBVEVfTkFNRVNQQUNFEDkSGQoVVkVSQl9ERUxFVEVfTkFNRVNQQUNFEDoSIQodVkVSQl9TRVRfTkFNRVNQQUNFX1JBVEVfTElNSVQQOxIZChVWRVJCX1NFVF9TU09fU0VUVElOR1MQPBIVChFWRVJCX1FVSUVUX1dPUktFUhA9EhQKEFZFUkJfU1RPUF9XT1JLRVIQPhIWChJWRVJCX1JFU1VNRV9XT1JLRVIQPxINCglWRVJCX1RJQ0sQQBITCg9WRVJCX0xFQURFUlNISVAQQRITCg9WRVJCX1NUQVRFX0hBU0gQQhIOCgpWRVJCX1BVUkdFEEMSFwoTVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhMKD1ZFUkJfQlVMS19DSFVOSxBIEhoKFlZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIOCgpWRVJCX0FVRElUEFASEgoOVkVSQl9LRVlTX1VTRUQQURIUChBWRVJCX0FVVEhfU0VDUkVUEFISFAoQVkVSQl9FTkRfU0VTU0lPThBTEhMKD1ZFUkJfU0VUX01FTUJFUhBUEhYKElZFUkJfUkVNT1ZFX01FTUJFUhBVEhgKFFZFUkJfUExBQ0VfTkFNRVNQQUNFEFYSGAoUVkVSQl9TRVJWRVJfU0VUVElOR1MQWRIVChFWRVJCX1BVVF9ET0NVTUVOVBBaQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -91,8 +91,7 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
   /**
    * Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
    * has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
-   * 64 = the server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job
-   * holds the unique key of its job, in another shard.
+   * 32 = the caller is an admin of a server with several shards, and is confined to `default`.
    *
    * @generated from field: uint32 flags = 2;
    */
@@ -132,14 +131,6 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
    * @generated from field: string queue_scope = 7;
    */
   queueScope: string;
-
-  /**
-   * With several shards, if its jobs have idempotency keys: the epoch in which these were compared with those of the
-   * other shards. In another epoch, the command is refused. 0: none.
-   *
-   * @generated from field: uint32 key_epoch = 8;
-   */
-  keyEpoch: number;
 };
 
 /**
@@ -150,566 +141,21 @@ export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 1);
 
 /**
- * Begins an epoch of idempotency keys. See `Command.key_epoch`.
+ * All server-wide webhooks and approval policies. Shard 0 has the originals, and this command replaces the copies in
+ * another shard.
  *
- * @generated from message corvo.internal.v1.KeyEpochCommand
+ * @generated from message corvo.internal.v1.ServerSettingsCommand
  */
-export type KeyEpochCommand = Message<"corvo.internal.v1.KeyEpochCommand"> & {
+export type ServerSettingsCommand = Message<"corvo.internal.v1.ServerSettingsCommand"> & {
   /**
-   * Its number. Refused unless it is above that of the shard.
+   * The policies and the webhooks, each in the order of their creation.
    *
-   * @generated from field: uint32 epoch = 1;
+   * @generated from field: repeated corvo.internal.v1.ServerSetting settings = 1;
    */
-  epoch: number;
-};
-
-/**
- * Describes the message corvo.internal.v1.KeyEpochCommand.
- * Use `create(KeyEpochCommandSchema)` to create a new message.
- */
-export const KeyEpochCommandSchema: GenMessage<KeyEpochCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 2);
-
-/**
- * Idempotency keys that jobs of other shards have.
- *
- * @generated from message corvo.internal.v1.CopyKeysCommand
- */
-export type CopyKeysCommand = Message<"corvo.internal.v1.CopyKeysCommand"> & {
-  /**
-   * Each one is ignored if the shard has the key until the same time or longer.
-   *
-   * @generated from field: repeated corvo.internal.v1.KeyCopy keys = 1;
-   */
-  keys: KeyCopy[];
-};
-
-/**
- * Describes the message corvo.internal.v1.CopyKeysCommand.
- * Use `create(CopyKeysCommandSchema)` to create a new message.
- */
-export const CopyKeysCommandSchema: GenMessage<CopyKeysCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 3);
-
-/**
- * One of them.
- *
- * @generated from message corvo.internal.v1.KeyCopy
- */
-export type KeyCopy = Message<"corvo.internal.v1.KeyCopy"> & {
-  /**
-   * Its namespace.
-   *
-   * @generated from field: string namespace = 1;
-   */
-  namespace: string;
+  settings: ServerSetting[];
 
   /**
-   * The key.
-   *
-   * @generated from field: bytes name = 2;
-   */
-  name: Uint8Array;
-
-  /**
-   * Creation sequence of its job.
-   *
-   * @generated from field: uint64 seq = 3;
-   */
-  seq: bigint;
-
-  /**
-   * Creation time of its job, Unix milliseconds.
-   *
-   * @generated from field: uint64 created_ms = 4;
-   */
-  createdMs: bigint;
-
-  /**
-   * When the key becomes free, Unix milliseconds.
-   *
-   * @generated from field: uint64 until_ms = 5;
-   */
-  untilMs: bigint;
-};
-
-/**
- * Describes the message corvo.internal.v1.KeyCopy.
- * Use `create(KeyCopySchema)` to create a new message.
- */
-export const KeyCopySchema: GenMessage<KeyCopy> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 4);
-
-/**
- * Notes of one shard for another, in order.
- *
- * @generated from message corvo.internal.v1.NotesCommand
- */
-export type NotesCommand = Message<"corvo.internal.v1.NotesCommand"> & {
-  /**
-   * Number of the shard that wrote them.
-   *
-   * @generated from field: uint32 source = 1;
-   */
-  source: number;
-
-  /**
-   * Number of the first one. Notes between two shards are numbered from 1, and applied once and in order.
-   *
-   * @generated from field: uint64 first = 2;
-   */
-  first: bigint;
-
-  /**
-   * Messages of the type Note.
-   *
-   * @generated from field: repeated bytes notes = 3;
-   */
-  notes: Uint8Array[];
-};
-
-/**
- * Describes the message corvo.internal.v1.NotesCommand.
- * Use `create(NotesCommandSchema)` to create a new message.
- */
-export const NotesCommandSchema: GenMessage<NotesCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 5);
-
-/**
- * Another shard has applied notes of this one.
- *
- * @generated from message corvo.internal.v1.NotesDeliveredCommand
- */
-export type NotesDeliveredCommand = Message<"corvo.internal.v1.NotesDeliveredCommand"> & {
-  /**
-   * Number of the shard that has applied them.
-   *
-   * @generated from field: uint32 target = 1;
-   */
-  target: number;
-
-  /**
-   * Number of the last one.
-   *
-   * @generated from field: uint64 through = 2;
-   */
-  through: bigint;
-};
-
-/**
- * Describes the message corvo.internal.v1.NotesDeliveredCommand.
- * Use `create(NotesDeliveredCommandSchema)` to create a new message.
- */
-export const NotesDeliveredCommandSchema: GenMessage<NotesDeliveredCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
-
-/**
- * An effect of one shard on another.
- *
- * @generated from message corvo.internal.v1.Note
- */
-export type Note = Message<"corvo.internal.v1.Note"> & {
-  /**
-   * What to do.
-   *
-   * @generated from field: corvo.internal.v1.NoteKind kind = 1;
-   */
-  kind: NoteKind;
-
-  /**
-   * Namespace in which it happens. Empty: `default`.
-   *
-   * @generated from field: string namespace = 2;
-   */
-  namespace: string;
-
-  /**
-   * The job: low 40 bits of its creation sequence, as in its ID. For a new job: the whole sequence that it must have. 0: any.
-   *
-   * @generated from field: uint64 seq = 3;
-   */
-  seq: bigint;
-
-  /**
-   * Creation time, Unix milliseconds.
-   *
-   * @generated from field: uint64 created_ms = 4;
-   */
-  createdMs: bigint;
-
-  /**
-   * An EnqueueRequest.
-   *
-   * @generated from field: bytes request = 5;
-   */
-  request: Uint8Array;
-
-  /**
-   * ID of a batch.
-   *
-   * @generated from field: string batch_id = 6;
-   */
-  batchId: string;
-
-  /**
-   * Members that were completed.
-   *
-   * @generated from field: uint64 succeeded = 7;
-   */
-  succeeded: bigint;
-
-  /**
-   * Members that died.
-   *
-   * @generated from field: uint64 failed = 8;
-   */
-  failed: bigint;
-
-  /**
-   * Members that were cancelled.
-   *
-   * @generated from field: uint64 cancelled = 9;
-   */
-  cancelled: bigint;
-
-  /**
-   * Members that were deleted.
-   *
-   * @generated from field: uint64 deleted = 10;
-   */
-  deleted: bigint;
-
-  /**
-   * True: all shards are asked to watch the job.
-   *
-   * @generated from field: bool everywhere = 11;
-   */
-  everywhere: boolean;
-
-  /**
-   * A MovedJob. If it is a member of the batch `batch_id`, it goes through the shard of that batch.
-   *
-   * @generated from field: bytes moved = 12;
-   */
-  moved: Uint8Array;
-
-  /**
-   * A budget that concerns all shards.
-   *
-   * @generated from field: corvo.internal.v1.BudgetNews budget = 13;
-   */
-  budget?: BudgetNews | undefined;
-
-  /**
-   * True: the shard that writes this knows that the batch is sealed.
-   *
-   * @generated from field: bool sealed = 14;
-   */
-  sealed: boolean;
-
-  /**
-   * Members that a part of a batch has got from other shards since its last report.
-   *
-   * @generated from field: uint32 steps = 15;
-   */
-  steps: number;
-
-  /**
-   * How long a unique key is kept after the end of its job. 0: it is free now.
-   *
-   * @generated from field: uint64 keep_ms = 16;
-   */
-  keepMs: bigint;
-
-  /**
-   * True: the caller of a step has a queue scope, so the job takes its idempotency key only for its queue.
-   *
-   * @generated from field: bool scoped = 17;
-   */
-  scoped: boolean;
-
-  /**
-   * Namespace of the batch whose member the job is. Empty: that of the note.
-   *
-   * @generated from field: string batch_namespace = 18;
-   */
-  batchNamespace: string;
-};
-
-/**
- * Describes the message corvo.internal.v1.Note.
- * Use `create(NoteSchema)` to create a new message.
- */
-export const NoteSchema: GenMessage<Note> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
-
-/**
- * A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
- *
- * @generated from message corvo.internal.v1.BudgetNews
- */
-export type BudgetNews = Message<"corvo.internal.v1.BudgetNews"> & {
-  /**
-   * Its key in the engine.
-   *
-   * @generated from field: bytes name = 1;
-   */
-  name: Uint8Array;
-
-  /**
-   * Tells it from earlier budgets with this key that were deleted.
-   *
-   * @generated from field: uint64 origin = 2;
-   */
-  origin: bigint;
-
-  /**
-   * The UTC day of `spent_nanos`, counted from 1970.
-   *
-   * @generated from field: uint32 day = 3;
-   */
-  day: number;
-
-  /**
-   * The sum of that day, or a cost that is added to it.
-   *
-   * @generated from field: double spent_nanos = 4;
-   */
-  spentNanos: number;
-
-  /**
-   * Limit of a day. Below 0: none.
-   *
-   * @generated from field: double daily_nanos = 5;
-   */
-  dailyNanos: number;
-
-  /**
-   * Limit of a job. Below 0: none.
-   *
-   * @generated from field: double per_job_nanos = 6;
-   */
-  perJobNanos: number;
-
-  /**
-   * Number of what happens when a limit is reached.
-   *
-   * @generated from field: uint32 on_exceed = 7;
-   */
-  onExceed: number;
-
-  /**
-   * Number of its scope.
-   *
-   * @generated from field: uint32 scope = 8;
-   */
-  scope: number;
-
-  /**
-   * Full name of the queue of the note's job.
-   *
-   * @generated from field: string queue = 9;
-   */
-  queue: string;
-};
-
-/**
- * Describes the message corvo.internal.v1.BudgetNews.
- * Use `create(BudgetNewsSchema)` to create a new message.
- */
-export const BudgetNewsSchema: GenMessage<BudgetNews> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
-
-/**
- * A job that goes to a queue of another shard.
- *
- * @generated from message corvo.internal.v1.MovedJob
- */
-export type MovedJob = Message<"corvo.internal.v1.MovedJob"> & {
-  /**
-   * An ArchivedJob. Its state can also be that of a live job.
-   *
-   * @generated from field: bytes record = 1;
-   */
-  record: Uint8Array;
-
-  /**
-   * Live jobs: its timer, as the engine stores it.
-   *
-   * @generated from field: uint64 due_ms = 2;
-   */
-  dueMs: bigint;
-
-  /**
-   * Number of its priority.
-   *
-   * @generated from field: uint32 priority = 3;
-   */
-  priority: number;
-
-  /**
-   * Maximum number of attempts.
-   *
-   * @generated from field: uint32 max_retries = 4;
-   */
-  maxRetries: number;
-
-  /**
-   * True: it was fetched, so it does not expire any more.
-   *
-   * @generated from field: bool fetched = 5;
-   */
-  fetched: boolean;
-
-  /**
-   * Bits that the engine stores about it.
-   *
-   * @generated from field: uint32 flags = 6;
-   */
-  flags: number;
-
-  /**
-   * Its dependencies that are not completed.
-   *
-   * @generated from field: repeated string depends_on = 7;
-   */
-  dependsOn: string[];
-
-  /**
-   * Number of the shard that holds its unique key, plus one. 0: it has none.
-   *
-   * @generated from field: uint32 key_shard = 8;
-   */
-  keyShard: number;
-
-  /**
-   * The state of its chain, as the engine stores it. 0: it is not the newest step of one.
-   *
-   * @generated from field: uint32 chain_flag = 9;
-   */
-  chainFlag: number;
-
-  /**
-   * Active jobs: a MovedLease.
-   *
-   * @generated from field: bytes lease = 10;
-   */
-  lease: Uint8Array;
-};
-
-/**
- * Describes the message corvo.internal.v1.MovedJob.
- * Use `create(MovedJobSchema)` to create a new message.
- */
-export const MovedJobSchema: GenMessage<MovedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
-
-/**
- * The lease of an active job that goes to another shard. Its fence is in the record, its end in `due_ms`.
- *
- * @generated from message corvo.internal.v1.MovedLease
- */
-export type MovedLease = Message<"corvo.internal.v1.MovedLease"> & {
-  /**
-   * Serving time of the shard that the job has left. Each shard has its own.
-   *
-   * @generated from field: uint64 serving_ms = 1;
-   */
-  servingMs: bigint;
-
-  /**
-   * Duration that the fetch has asked for.
-   *
-   * @generated from field: uint32 lease_ms = 2;
-   */
-  leaseMs: number;
-
-  /**
-   * Namespace of the worker. Empty: the job has no worker.
-   *
-   * @generated from field: string worker_namespace = 3;
-   */
-  workerNamespace: string;
-
-  /**
-   * ID of the worker.
-   *
-   * @generated from field: bytes worker_id = 4;
-   */
-  workerId: Uint8Array;
-
-  /**
-   * Host of the worker.
-   *
-   * @generated from field: bytes hostname = 5;
-   */
-  hostname: Uint8Array;
-
-  /**
-   * Version of its program.
-   *
-   * @generated from field: bytes version = 6;
-   */
-  version: Uint8Array;
-
-  /**
-   * Its last request, Unix milliseconds.
-   *
-   * @generated from field: uint64 heard_ms = 7;
-   */
-  heardMs: bigint;
-};
-
-/**
- * Describes the message corvo.internal.v1.MovedLease.
- * Use `create(MovedLeaseSchema)` to create a new message.
- */
-export const MovedLeaseSchema: GenMessage<MovedLease> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
-
-/**
- * Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
- *
- * @generated from message corvo.internal.v1.BatchPartCommand
- */
-export type BatchPartCommand = Message<"corvo.internal.v1.BatchPartCommand"> & {
-  /**
-   * The batch.
-   *
-   * @generated from field: string batch_id = 1;
-   */
-  batchId: string;
-
-  /**
-   * Number of the other shard.
-   *
-   * @generated from field: uint32 shard = 2;
-   */
-  shard: number;
-};
-
-/**
- * Describes the message corvo.internal.v1.BatchPartCommand.
- * Use `create(BatchPartCommandSchema)` to create a new message.
- */
-export const BatchPartCommandSchema: GenMessage<BatchPartCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
-
-/**
- * Settings that every shard needs, complete and in the order of their creation. The first shard has the originals.
- *
- * @generated from message corvo.internal.v1.SharedSettingsCommand
- */
-export type SharedSettingsCommand = Message<"corvo.internal.v1.SharedSettingsCommand"> & {
-  /**
-   * Approval policies and webhooks.
-   *
-   * @generated from field: repeated corvo.internal.v1.SharedSetting settings = 1;
-   */
-  settings: SharedSetting[];
-
-  /**
-   * Never lower than in an earlier copy. 0: unknown.
+   * Rises with every change of the originals. A shard ignores a version below that of its copies.
    *
    * @generated from field: uint64 version = 2;
    */
@@ -717,74 +163,67 @@ export type SharedSettingsCommand = Message<"corvo.internal.v1.SharedSettingsCom
 };
 
 /**
- * Describes the message corvo.internal.v1.SharedSettingsCommand.
- * Use `create(SharedSettingsCommandSchema)` to create a new message.
+ * Describes the message corvo.internal.v1.ServerSettingsCommand.
+ * Use `create(ServerSettingsCommandSchema)` to create a new message.
  */
-export const SharedSettingsCommandSchema: GenMessage<SharedSettingsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+export const ServerSettingsCommandSchema: GenMessage<ServerSettingsCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 2);
 
 /**
- * One of them.
+ * One server-wide webhook or approval policy.
  *
- * @generated from message corvo.internal.v1.SharedSetting
+ * @generated from message corvo.internal.v1.ServerSetting
  */
-export type SharedSetting = Message<"corvo.internal.v1.SharedSetting"> & {
+export type ServerSetting = Message<"corvo.internal.v1.ServerSetting"> & {
   /**
-   * Number of its kind in the engine.
+   * Its kind of entity in the engine.
    *
    * @generated from field: uint32 kind = 1;
    */
   kind: number;
 
   /**
-   * Its serial, which is the same in all shards.
+   * The serial of the original.
    *
    * @generated from field: uint64 serial = 2;
    */
   serial: bigint;
 
   /**
-   * Its namespace. Empty: the whole server.
+   * For a webhook: its ID. That of a policy follows from its serial and its creation time.
    *
-   * @generated from field: string namespace = 3;
+   * @generated from field: string id = 3;
    */
-  namespace: string;
+  id: string;
 
   /**
-   * Its key.
+   * The text of its entity: a WebhookText or a SetApprovalPolicyRequest.
    *
-   * @generated from field: bytes name = 4;
-   */
-  name: Uint8Array;
-
-  /**
-   * Its text.
-   *
-   * @generated from field: bytes content = 5;
+   * @generated from field: bytes content = 4;
    */
   content: Uint8Array;
 
   /**
-   * Its byte.
+   * For a webhook: whether it is enabled.
    *
-   * @generated from field: uint32 flag = 6;
+   * @generated from field: bool enabled = 5;
    */
-  flag: number;
+  enabled: boolean;
 
   /**
-   * Its first number, if that is when it was created: Unix milliseconds.
+   * For a policy: when it was created, in Unix milliseconds.
    *
-   * @generated from field: uint64 created_ms = 7;
+   * @generated from field: uint64 created_ms = 6;
    */
   createdMs: bigint;
 };
 
 /**
- * Describes the message corvo.internal.v1.SharedSetting.
- * Use `create(SharedSettingSchema)` to create a new message.
+ * Describes the message corvo.internal.v1.ServerSetting.
+ * Use `create(ServerSettingSchema)` to create a new message.
  */
-export const SharedSettingSchema: GenMessage<SharedSetting> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 13);
+export const ServerSettingSchema: GenMessage<ServerSetting> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 3);
 
 /**
  * First command of a new leader.
@@ -805,7 +244,7 @@ export type LeadershipCommand = Message<"corvo.internal.v1.LeadershipCommand"> &
  * Use `create(LeadershipCommandSchema)` to create a new message.
  */
 export const LeadershipCommandSchema: GenMessage<LeadershipCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 14);
+  messageDesc(file_corvo_internal_v1_log, 4);
 
 /**
  * State hash of the leader. A replica with another hash stops.
@@ -840,7 +279,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 15);
+  messageDesc(file_corvo_internal_v1_log, 5);
 
 /**
  * Deletes finished jobs that ended before a time, by whole archive segments.
@@ -861,7 +300,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 16);
+  messageDesc(file_corvo_internal_v1_log, 6);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -882,7 +321,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 17);
+  messageDesc(file_corvo_internal_v1_log, 7);
 
 /**
  * One slot.
@@ -903,7 +342,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 18);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -966,7 +405,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 19);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -1016,7 +455,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 20);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * What the archive contains about a job.
@@ -1072,7 +511,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 21);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * Operations. The body of a public operation is the public request of the same name.
@@ -1606,32 +1045,18 @@ export enum Verb {
   REMOVE_MEMBER = 85,
 
   /**
-   * NotesCommand.
+   * No body. Gives the namespace of the command a shard, unless it has one. Only for shard 0.
    *
-   * @generated from enum value: VERB_NOTES = 86;
+   * @generated from enum value: VERB_PLACE_NAMESPACE = 86;
    */
-  NOTES = 86,
+  PLACE_NAMESPACE = 86,
 
   /**
-   * NotesDeliveredCommand.
+   * ServerSettingsCommand.
    *
-   * @generated from enum value: VERB_NOTES_DELIVERED = 87;
+   * @generated from enum value: VERB_SERVER_SETTINGS = 89;
    */
-  NOTES_DELIVERED = 87,
-
-  /**
-   * BatchPartCommand.
-   *
-   * @generated from enum value: VERB_BATCH_PART = 88;
-   */
-  BATCH_PART = 88,
-
-  /**
-   * SharedSettingsCommand.
-   *
-   * @generated from enum value: VERB_SHARED_SETTINGS = 89;
-   */
-  SHARED_SETTINGS = 89,
+  SERVER_SETTINGS = 89,
 
   /**
    * PutDocumentCommand.
@@ -1639,20 +1064,6 @@ export enum Verb {
    * @generated from enum value: VERB_PUT_DOCUMENT = 90;
    */
   PUT_DOCUMENT = 90,
-
-  /**
-   * KeyEpochCommand.
-   *
-   * @generated from enum value: VERB_KEY_EPOCH = 91;
-   */
-  KEY_EPOCH = 91,
-
-  /**
-   * CopyKeysCommand.
-   *
-   * @generated from enum value: VERB_COPY_KEYS = 92;
-   */
-  COPY_KEYS = 92,
 }
 
 /**
@@ -1660,186 +1071,4 @@ export enum Verb {
  */
 export const VerbSchema: GenEnum<Verb> = /*@__PURE__*/
   enumDesc(file_corvo_internal_v1_log, 0);
-
-/**
- * What a note asks for.
- *
- * @generated from enum corvo.internal.v1.NoteKind
- */
-export enum NoteKind {
-  /**
-   * Never written.
-   *
-   * @generated from enum value: NOTE_KIND_UNSPECIFIED = 0;
-   */
-  UNSPECIFIED = 0,
-
-  /**
-   * Adds the job `request`. With `batch_id`, it is the callback of this batch.
-   *
-   * @generated from enum value: NOTE_KIND_ADD_JOB = 1;
-   */
-  ADD_JOB = 1,
-
-  /**
-   * The callback of the batch `batch_id` was added as this job.
-   *
-   * @generated from enum value: NOTE_KIND_CALLBACK_ADDED = 2;
-   */
-  CALLBACK_ADDED = 2,
-
-  /**
-   * A job waits for this job: say when it is completed.
-   *
-   * @generated from enum value: NOTE_KIND_WATCH_JOB = 3;
-   */
-  WATCH_JOB = 3,
-
-  /**
-   * This job is completed.
-   *
-   * @generated from enum value: NOTE_KIND_JOB_COMPLETED = 4;
-   */
-  JOB_COMPLETED = 4,
-
-  /**
-   * Nothing more joins the batch `batch_id`.
-   *
-   * @generated from enum value: NOTE_KIND_BATCH_SEALED = 5;
-   */
-  BATCH_SEALED = 5,
-
-  /**
-   * All members of the batch `batch_id` in the shard that writes this have ended, with these outcomes.
-   *
-   * @generated from enum value: NOTE_KIND_PART_ENDED = 6;
-   */
-  PART_ENDED = 6,
-
-  /**
-   * Takes the job `moved`.
-   *
-   * @generated from enum value: NOTE_KIND_TAKE_JOB = 7;
-   */
-  TAKE_JOB = 7,
-
-  /**
-   * Takes the schedule that `request`, a PutScheduleRequest, puts. `seq` is its serial.
-   *
-   * @generated from enum value: NOTE_KIND_TAKE_SCHEDULE = 8;
-   */
-  TAKE_SCHEDULE = 8,
-
-  /**
-   * Adds or changes the copy of `budget`.
-   *
-   * @generated from enum value: NOTE_KIND_PUT_BUDGET = 9;
-   */
-  PUT_BUDGET = 9,
-
-  /**
-   * Deletes the copy of `budget`.
-   *
-   * @generated from enum value: NOTE_KIND_DROP_BUDGET = 10;
-   */
-  DROP_BUDGET = 10,
-
-  /**
-   * This job has added a cost to `budget`. Without a job: the costs of today before the budget was set.
-   *
-   * @generated from enum value: NOTE_KIND_BUDGET_SPENT = 11;
-   */
-  BUDGET_SPENT = 11,
-
-  /**
-   * With the cost of this job, `budget` has reached its daily limit.
-   *
-   * @generated from enum value: NOTE_KIND_BUDGET_REACHED = 12;
-   */
-  BUDGET_REACHED = 12,
-
-  /**
-   * No job waits for this job any more.
-   *
-   * @generated from enum value: NOTE_KIND_UNWATCH_JOB = 13;
-   */
-  UNWATCH_JOB = 13,
-
-  /**
-   * To the first shard: add the webhook for the callbacks of the namespace, if it has none.
-   *
-   * @generated from enum value: NOTE_KIND_ADD_CALLBACK_WEBHOOK = 14;
-   */
-  ADD_CALLBACK_WEBHOOK = 14,
-
-  /**
-   * Adds the job `request`, the next one of a chain or one of a step, to the batch `batch_id`. It goes through the shard of that batch.
-   *
-   * @generated from enum value: NOTE_KIND_ADD_STEP = 15;
-   */
-  ADD_STEP = 15,
-
-  /**
-   * A job that the target watches is not in this shard.
-   *
-   * @generated from enum value: NOTE_KIND_JOB_NOT_HERE = 16;
-   */
-  JOB_NOT_HERE = 16,
-
-  /**
-   * A job has ended that has its unique key from a queue of the target.
-   *
-   * @generated from enum value: NOTE_KIND_RETURN_KEY = 17;
-   */
-  RETURN_KEY = 17,
-
-  /**
-   * A completed job was deleted, for which the target may keep the unique key of `request`.
-   *
-   * @generated from enum value: NOTE_KIND_DROP_KEY = 18;
-   */
-  DROP_KEY = 18,
-
-  /**
-   * A finished job runs again, and asks for the unique key of `request`, whose queue is in the target.
-   *
-   * @generated from enum value: NOTE_KIND_CLAIM_KEY = 19;
-   */
-  CLAIM_KEY = 19,
-
-  /**
-   * The job has got that key.
-   *
-   * @generated from enum value: NOTE_KIND_KEY_LENT = 20;
-   */
-  KEY_LENT = 20,
-
-  /**
-   * A finished member of the batch `batch_id` has left its part. The batch counts its outcome from now on.
-   *
-   * @generated from enum value: NOTE_KIND_COUNT_MEMBER = 21;
-   */
-  COUNT_MEMBER = 21,
-
-  /**
-   * A member whose outcome the batch `batch_id` counts runs again, in the part of the shard that writes this.
-   *
-   * @generated from enum value: NOTE_KIND_MEMBER_REVIVED = 22;
-   */
-  MEMBER_REVIVED = 22,
-
-  /**
-   * To the shard itself: the slot `created_ms` of the schedule with the serial `seq` has come. Its job `request` has an
-   * idempotency key, which the server compares with all shards when it brings the note.
-   *
-   * @generated from enum value: NOTE_KIND_RUN_SLOT = 23;
-   */
-  RUN_SLOT = 23,
-}
-
-/**
- * Describes the enum corvo.internal.v1.NoteKind.
- */
-export const NoteKindSchema: GenEnum<NoteKind> = /*@__PURE__*/
-  enumDesc(file_corvo_internal_v1_log, 1);
 
