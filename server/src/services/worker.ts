@@ -14,5 +14,6 @@ export const workerMethods = (
     serverVersion,
     apiVersion,
     payloadBytesMax: BigInt(group.options.payloadBytesMax),
+    clusterId: group.shards[0].stores.identity.clusterId,
   }),
 });

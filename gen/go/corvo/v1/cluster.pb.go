@@ -126,7 +126,8 @@ type GetClusterStatusResponse struct {
 	LeaderChanges []*LeaderChange `protobuf:"bytes,24,rep,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
 	// Number of shards. Absent: one.
 	Shards int32 `protobuf:"varint,25,opt,name=shards,proto3" json:"shards,omitempty"`
-	// Each shard, if there are several. The numbers above are then their sums.
+	// The state of each shard, if there are several and the caller is an admin of the server. The leader, the term and the
+	// state hash above are then those of shard 0, and the counters are sums over all shards.
 	Groups []*ShardStatus `protobuf:"bytes,26,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Since when the leader leads, as far as this node has seen it. Absent: there is no leader.
 	LeaderSince *timestamppb.Timestamp `protobuf:"bytes,27,opt,name=leader_since,json=leaderSince,proto3" json:"leader_since,omitempty"`
@@ -391,7 +392,7 @@ func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// One of several shards: a log of its own with some of the queues.
+// One of several shards: a Raft log of its own that stores some of the namespaces.
 type ShardStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Number of the shard, from 0.
@@ -414,11 +415,12 @@ type ShardStatus struct {
 	StateBytes int64 `protobuf:"varint,9,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	// Name of the node that leads it. Empty: none is known.
 	LeaderId string `protobuf:"bytes,10,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	// Its load: events per second, such as an enqueue, the start of a job or its end, over about the last 10 s. The leaders of
-	// busy shards move to different nodes.
+	// Its load: events per second, such as an enqueue, the start of a job or its end, over about the last 10 s.
 	EventsPerSecond float64 `protobuf:"fixed64,11,opt,name=events_per_second,json=eventsPerSecond,proto3" json:"events_per_second,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The namespaces that it stores, sorted by name.
+	Namespaces    []string `protobuf:"bytes,12,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShardStatus) Reset() {
@@ -526,6 +528,13 @@ func (x *ShardStatus) GetEventsPerSecond() float64 {
 		return x.EventsPerSecond
 	}
 	return 0
+}
+
+func (x *ShardStatus) GetNamespaces() []string {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
 }
 
 // Another node became the leader.
@@ -2041,7 +2050,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\rcommit_p99_us\x18\x1c \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vcommitP99Us\x127\n" +
 	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12!\n" +
 	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc5\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
@@ -2055,7 +2064,10 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"stateBytes\x12#\n" +
 	"\tleader_id\x18\n" +
 	" \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
-	"\x11events_per_second\x18\v \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\x0feventsPerSecond\"\x8a\x01\n" +
+	"\x11events_per_second\x18\v \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\x0feventsPerSecond\x12&\n" +
+	"\n" +
+	"namespaces\x18\f \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
+	"namespaces\"\x8a\x01\n" +
 	"\fLeaderChange\x12#\n" +
 	"\tleader_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12!\n" +

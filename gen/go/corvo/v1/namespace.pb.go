@@ -37,7 +37,11 @@ type Namespace struct {
 	RateLimit *RateLimit `protobuf:"bytes,3,opt,name=rate_limit,json=rateLimit,proto3" json:"rate_limit,omitempty"`
 	// Memory that its live jobs and what belongs to them, its schedules and batches take, in bytes. While several
 	// namespaces exist, one that takes more than is free cannot add jobs.
-	MemoryBytes   uint64 `protobuf:"varint,4,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	MemoryBytes uint64 `protobuf:"varint,4,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	// The shard that stores the namespace, counted from 0. Absent if the server has only one shard.
+	Shard *int32 `protobuf:"varint,5,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	// The name of the node that leads that shard. Empty if the server has only one shard, or if the shard has no leader.
+	LeaderId      string `protobuf:"bytes,6,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -98,6 +102,20 @@ func (x *Namespace) GetMemoryBytes() uint64 {
 		return x.MemoryBytes
 	}
 	return 0
+}
+
+func (x *Namespace) GetShard() int32 {
+	if x != nil && x.Shard != nil {
+		return *x.Shard
+	}
+	return 0
+}
+
+func (x *Namespace) GetLeaderId() string {
+	if x != nil {
+		return x.LeaderId
+	}
+	return ""
 }
 
 // Rate limits of each key, in calls per second and in concurrent calls. Absent: the limits of the server apply.
@@ -279,6 +297,10 @@ type CreateNamespaceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 1 to 63 lower-case letters, digits and dashes, without a dash at either end. Required.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The shard that will store the namespace, from 0 to `--raft-shards` minus 1. The default is the shard with the fewest
+	// namespaces. A namespace keeps its shard for ever, so the request fails if the namespace already has another one,
+	// for example because it has had a key or a job.
+	Shard *int32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. Default: false.
@@ -324,6 +346,13 @@ func (x *CreateNamespaceRequest) GetName() string {
 	return ""
 }
 
+func (x *CreateNamespaceRequest) GetShard() int32 {
+	if x != nil && x.Shard != nil {
+		return *x.Shard
+	}
+	return 0
+}
+
 func (x *CreateNamespaceRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
@@ -344,7 +373,9 @@ type CreateNamespaceResponse struct {
 	// Its name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// `created`.
-	Status        string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	// The shard that stores the namespace. Absent if the server has only one shard.
+	Shard         *int32 `protobuf:"varint,3,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -391,6 +422,13 @@ func (x *CreateNamespaceResponse) GetStatus() string {
 		return x.Status
 	}
 	return ""
+}
+
+func (x *CreateNamespaceResponse) GetShard() int32 {
+	if x != nil && x.Shard != nil {
+		return *x.Shard
+	}
+	return 0
 }
 
 // Identifies the namespace.
@@ -800,14 +838,17 @@ var File_corvo_v1_namespace_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_namespace_proto_rawDesc = "" +
 	"\n" +
-	"\x18corvo/v1/namespace.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc9\x01\n" +
+	"\x18corvo/v1/namespace.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8b\x02\n" +
 	"\tNamespace\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12A\n" +
 	"\n" +
 	"created_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x122\n" +
 	"\n" +
 	"rate_limit\x18\x03 \x01(\v2\x13.corvo.v1.RateLimitR\trateLimit\x12)\n" +
-	"\fmemory_bytes\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\vmemoryBytes\"\xd1\x01\n" +
+	"\fmemory_bytes\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\vmemoryBytes\x12\x19\n" +
+	"\x05shard\x18\x05 \x01(\x05H\x00R\x05shard\x88\x01\x01\x12\x1b\n" +
+	"\tleader_id\x18\x06 \x01(\tR\bleaderIdB\b\n" +
+	"\x06_shard\"\xd1\x01\n" +
 	"\tRateLimit\x12\x1e\n" +
 	"\bread_rps\x18\x01 \x01(\x01H\x00R\areadRps\x88\x01\x01\x12\"\n" +
 	"\n" +
@@ -826,15 +867,19 @@ const file_corvo_v1_namespace_proto_rawDesc = "" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x13.corvo.v1.NamespaceB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"namespaces\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x91\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb6\x02\n" +
 	"\x16CreateNamespaceRequest\x12\xa0\x01\n" +
-	"\x04name\x18\x01 \x01(\tB\x8b\x01\x8a\xb5\x18\x86\x01X\x01\x92\x01\"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\xaa\x01\\name must be 1 to 63 lower-case letters, digits and dashes, and not begin or end with a dashR\x04name\x12&\n" +
+	"\x04name\x18\x01 \x01(\tB\x8b\x01\x8a\xb5\x18\x86\x01X\x01\x92\x01\"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\xaa\x01\\name must be 1 to 63 lower-case letters, digits and dashes, and not begin or end with a dashR\x04name\x12\x19\n" +
+	"\x05shard\x18\x02 \x01(\x05H\x00R\x05shard\x88\x01\x01\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"U\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\b\n" +
+	"\x06_shard\"z\n" +
 	"\x17CreateNamespaceResponse\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1e\n" +
-	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x82\x01\n" +
+	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x19\n" +
+	"\x05shard\x18\x03 \x01(\x05H\x00R\x05shard\x88\x01\x01B\b\n" +
+	"\x06_shard\"\x82\x01\n" +
 	"\x16DeleteNamespaceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12&\n" +
 	"\n" +
@@ -951,7 +996,10 @@ func file_corvo_v1_namespace_proto_init() {
 	if File_corvo_v1_namespace_proto != nil {
 		return
 	}
+	file_corvo_v1_namespace_proto_msgTypes[0].OneofWrappers = []any{}
 	file_corvo_v1_namespace_proto_msgTypes[1].OneofWrappers = []any{}
+	file_corvo_v1_namespace_proto_msgTypes[4].OneofWrappers = []any{}
+	file_corvo_v1_namespace_proto_msgTypes[5].OneofWrappers = []any{}
 	file_corvo_v1_namespace_proto_msgTypes[9].OneofWrappers = []any{}
 	file_corvo_v1_namespace_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}

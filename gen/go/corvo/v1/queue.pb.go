@@ -76,9 +76,7 @@ type Queue struct {
 	Why *ExplainReason `protobuf:"bytes,154,opt,name=why,proto3" json:"why,omitempty"`
 	// Pending jobs at the start of each of the last 30 minutes, oldest first. Only with `ListQueuesRequest.trend`, and
 	// from LiveService.
-	Trend []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
-	// Number of the shard that has the queue, from 0. Absent: the server has one shard.
-	Shard         *int32 `protobuf:"varint,156,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	Trend         []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -272,13 +270,6 @@ func (x *Queue) GetTrend() []int64 {
 		return x.Trend
 	}
 	return nil
-}
-
-func (x *Queue) GetShard() int32 {
-	if x != nil && x.Shard != nil {
-		return *x.Shard
-	}
-	return 0
 }
 
 // Request of ListQueues.
@@ -1439,7 +1430,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\a\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x06\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -1466,9 +1457,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x0eout_per_second\x18\x98\x01 \x01(\x01R\foutPerSecond\x12\x19\n" +
 	"\aworkers\x18\x99\x01 \x01(\x05R\aworkers\x12*\n" +
 	"\x03why\x18\x9a\x01 \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12\x15\n" +
-	"\x05trend\x18\x9b\x01 \x03(\x03R\x05trend\x12\x1a\n" +
-	"\x05shard\x18\x9c\x01 \x01(\x05H\x00R\x05shard\x88\x01\x01B\b\n" +
-	"\x06_shard\"G\n" +
+	"\x05trend\x18\x9b\x01 \x03(\x03R\x05trend\"G\n" +
 	"\x11ListQueuesRequest\x12\x14\n" +
 	"\x05trend\x18d \x01(\bR\x05trend\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"k\n" +
@@ -1645,7 +1634,6 @@ func file_corvo_v1_queue_proto_init() {
 		return
 	}
 	file_corvo_v1_explain_proto_init()
-	file_corvo_v1_queue_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -4575,8 +4575,11 @@ type GetServerInfoResponse struct {
 	ApiVersion string `protobuf:"bytes,2,opt,name=api_version,json=apiVersion,proto3" json:"api_version,omitempty"`
 	// Maximum payload of a job in bytes (`--max-payload-size`). 0: limited only by the maximum size of a message.
 	PayloadBytesMax int64 `protobuf:"varint,100,opt,name=payload_bytes_max,json=payloadBytesMax,proto3" json:"payload_bytes_max,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The ID of the cluster, which is the same on all its nodes. Before an SDK follows the `Corvo-Leader` header, it
+	// compares this ID to make sure that the URL leads to the same cluster.
+	ClusterId     string `protobuf:"bytes,101,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetServerInfoResponse) Reset() {
@@ -4628,6 +4631,13 @@ func (x *GetServerInfoResponse) GetPayloadBytesMax() int64 {
 		return x.PayloadBytesMax
 	}
 	return 0
+}
+
+func (x *GetServerInfoResponse) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
 }
 
 // Details of an error. Every error has them.
@@ -5121,12 +5131,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06reason\x18f \x01(\tR\x06reason\x12\x18\n" +
 	"\aattempt\x18g \x01(\x05R\aattempt\x12\x1b\n" +
 	"\tworker_id\x18h \x01(\tR\bworkerId\"\x16\n" +
-	"\x14GetServerInfoRequest\"\xa3\x01\n" +
+	"\x14GetServerInfoRequest\"\xca\x01\n" +
 	"\x15GetServerInfoResponse\x12-\n" +
 	"\x0eserver_version\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\rserverVersion\x12'\n" +
 	"\vapi_version\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"apiVersion\x122\n" +
-	"\x11payload_bytes_max\x18d \x01(\x03B\x06\x8a\xb5\x18\x02 \x01R\x0fpayloadBytesMax\"a\n" +
+	"\x11payload_bytes_max\x18d \x01(\x03B\x06\x8a\xb5\x18\x02 \x01R\x0fpayloadBytesMax\x12%\n" +
+	"\n" +
+	"cluster_id\x18e \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tclusterId\"a\n" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12$\n" +

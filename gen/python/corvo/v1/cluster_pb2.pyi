@@ -96,6 +96,7 @@ class ShardStatus(_message.Message):
     STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     EVENTS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     shard: int
     state: str
     applied_index: str
@@ -107,7 +108,8 @@ class ShardStatus(_message.Message):
     state_bytes: int
     leader_id: str
     events_per_second: float
-    def __init__(self, shard: _Optional[int] = ..., state: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., leader_id: _Optional[str] = ..., events_per_second: _Optional[float] = ...) -> None: ...
+    namespaces: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, shard: _Optional[int] = ..., state: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., leader_id: _Optional[str] = ..., events_per_second: _Optional[float] = ..., namespaces: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class LeaderChange(_message.Message):
     __slots__ = ()

@@ -45,7 +45,8 @@ class NamespaceService(Protocol):
     """
     async def list_namespaces(self, request: ListNamespacesRequest, ctx: RequestContext[ListNamespacesRequest, ListNamespacesResponse], /) -> ListNamespacesResponse:
         """
-        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
+        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
+        through their first use. Callers of a namespace other than `default` see only their own.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -194,7 +195,8 @@ class NamespaceServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListNamespacesResponse:
         """
-        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
+        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
+        through their first use. Callers of a namespace other than `default` see only their own.
         """
         return await self.execute_unary(
             request=request,
@@ -313,7 +315,8 @@ class NamespaceServiceSync(Protocol):
     """
     def list_namespaces(self, request: ListNamespacesRequest, ctx: RequestContext[ListNamespacesRequest, ListNamespacesResponse], /) -> ListNamespacesResponse:
         """
-        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
+        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
+        through their first use. Callers of a namespace other than `default` see only their own.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -460,7 +463,8 @@ class NamespaceServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListNamespacesResponse:
         """
-        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
+        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
+        through their first use. Callers of a namespace other than `default` see only their own.
         """
         return self.execute_unary(
             request=request,

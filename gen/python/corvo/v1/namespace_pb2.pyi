@@ -17,11 +17,15 @@ class Namespace(_message.Message):
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
     RATE_LIMIT_FIELD_NUMBER: _ClassVar[int]
     MEMORY_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SHARD_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
     created_at: _timestamp_pb2.Timestamp
     rate_limit: RateLimit
     memory_bytes: int
-    def __init__(self, name: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_limit: _Optional[_Union[RateLimit, _Mapping]] = ..., memory_bytes: _Optional[int] = ...) -> None: ...
+    shard: int
+    leader_id: str
+    def __init__(self, name: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., rate_limit: _Optional[_Union[RateLimit, _Mapping]] = ..., memory_bytes: _Optional[int] = ..., shard: _Optional[int] = ..., leader_id: _Optional[str] = ...) -> None: ...
 
 class RateLimit(_message.Message):
     __slots__ = ()
@@ -52,20 +56,24 @@ class ListNamespacesResponse(_message.Message):
 class CreateNamespaceRequest(_message.Message):
     __slots__ = ()
     NAME_FIELD_NUMBER: _ClassVar[int]
+    SHARD_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
+    shard: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., shard: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CreateNamespaceResponse(_message.Message):
     __slots__ = ()
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    SHARD_FIELD_NUMBER: _ClassVar[int]
     name: str
     status: str
-    def __init__(self, name: _Optional[str] = ..., status: _Optional[str] = ...) -> None: ...
+    shard: int
+    def __init__(self, name: _Optional[str] = ..., status: _Optional[str] = ..., shard: _Optional[int] = ...) -> None: ...
 
 class DeleteNamespaceRequest(_message.Message):
     __slots__ = ()

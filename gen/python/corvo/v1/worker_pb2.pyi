@@ -849,10 +849,12 @@ class GetServerInfoResponse(_message.Message):
     SERVER_VERSION_FIELD_NUMBER: _ClassVar[int]
     API_VERSION_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_BYTES_MAX_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     server_version: str
     api_version: str
     payload_bytes_max: int
-    def __init__(self, server_version: _Optional[str] = ..., api_version: _Optional[str] = ..., payload_bytes_max: _Optional[int] = ...) -> None: ...
+    cluster_id: str
+    def __init__(self, server_version: _Optional[str] = ..., api_version: _Optional[str] = ..., payload_bytes_max: _Optional[int] = ..., cluster_id: _Optional[str] = ...) -> None: ...
 
 class ErrorDetail(_message.Message):
     __slots__ = ()
