@@ -2,9 +2,11 @@ package corvo
 
 import (
 	"context"
+	"math"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/proto"
 )
 
 // Access manages API keys, roles, namespaces and their rate limits, and reads the audit log. Most of it needs an admin,
@@ -150,15 +152,39 @@ func (a *Access) UnassignRole(ctx context.Context, keyHash, role string, options
 	return err
 }
 
-// Namespaces returns the names of all namespaces.
-func (a *Access) Namespaces(ctx context.Context) ([]string, error) {
-	answer, err := call(ctx, a.c, a.c.rpc.namespaces.ListNamespaces, &corvov1.ListNamespacesRequest{})
-	return convert(answer.GetNamespaces(), (*corvov1.Namespace).GetName), err
+// NamespaceInfo describes a namespace and where it is stored.
+type NamespaceInfo struct {
+	Name string
+	// Shard is the shard that stores the namespace, counted from 0.
+	Shard int
+	// LeaderID is the name of the node that leads that shard. It is empty if the server has only one shard, or during an
+	// election.
+	LeaderID string
 }
 
-// CreateNamespace creates a namespace: 1 to 63 lower-case letters, digits and dashes.
+// Namespaces returns the namespaces, sorted by name.
+func (a *Access) Namespaces(ctx context.Context) ([]NamespaceInfo, error) {
+	answer, err := call(ctx, a.c, a.c.rpc.namespaces.ListNamespaces, &corvov1.ListNamespacesRequest{})
+	return convert(answer.GetNamespaces(), func(n *corvov1.Namespace) NamespaceInfo {
+		return NamespaceInfo{n.Name, int(n.GetShard()), n.LeaderId}
+	}), err
+}
+
+// CreateNamespace creates a namespace: 1 to 63 lower-case letters, digits and dashes. On a server with several shards, it
+// is stored in the shard with the fewest namespaces.
 func (a *Access) CreateNamespace(ctx context.Context, name string, options ...CallOption) error {
 	request := &corvov1.CreateNamespaceRequest{Name: name}
+	_, err := call(ctx, a.c, a.c.rpc.namespaces.CreateNamespace, request, options...)
+	return err
+}
+
+// CreateNamespaceInShard creates a namespace in the given shard, counted from 0. A namespace never changes its shard, so
+// the call fails if it already has another one.
+func (a *Access) CreateNamespaceInShard(ctx context.Context, name string, shard int, options ...CallOption) error {
+	if shard < 0 || shard > math.MaxInt32 {
+		return invalid("shard", "must be from 0 to the number of shards minus 1")
+	}
+	request := &corvov1.CreateNamespaceRequest{Name: name, Shard: proto.Int32(int32(shard))}
 	_, err := call(ctx, a.c, a.c.rpc.namespaces.CreateNamespace, request, options...)
 	return err
 }

@@ -94,6 +94,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	}
 	c := &Client{o: o, connector: connector, servers: servers, backoff: o.backoff, rpc: newServices(connector)}
 	c.life, c.end = context.WithCancelCause(context.Background())
+	servers.probe = c.probeLeader
 	c.waiters = newJobWaiters(c)
 	c.group()
 	return c, nil
@@ -198,6 +199,9 @@ func call[Request, Response any](
 		}
 		if lacksJobs(request, got.Msg) {
 			return connect.NewError(connect.CodeUnavailable, errors.New("the response is empty"))
+		}
+		if leader := got.Header().Get(leaderHeader); leader != "" {
+			c.servers.followInBackground(c.life, ctx.Value(targetKey{}).(target), leader)
 		}
 		answer = got.Msg
 		return nil

@@ -128,7 +128,7 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 		if answer.LeaderAddr == "" {
 			s.client.servers.failed(open.target, &Error{Reason: NotLeader})
 		} else {
-			s.client.servers.follow(open.target, answer.LeaderAddr)
+			s.client.servers.redirectStreams(ctx, open.target, answer.LeaderAddr)
 		}
 	}
 	return answer, nil

@@ -118,6 +118,11 @@ func TestAdministration(t *testing.T) {
 	})
 	t.Run("rate limits", func(t *testing.T) {
 		must(t, access.CreateNamespace(ctx, "shop"))
+		must(t, access.CreateNamespaceInShard(ctx, "first", 0))
+		expectReason(t, access.CreateNamespaceInShard(ctx, "second", 1), corvo.InvalidValue) // the server has one shard
+		if all, err := access.Namespaces(ctx); err != nil || len(all) != 3 || all[1] != (corvo.NamespaceInfo{Name: "first"}) {
+			t.Errorf("%+v: %v", all, err)
+		}
 		all := corvo.RateLimits{ReadsPerSecond: 0.5, WritesPerSecond: 2, ReadBurst: 3, WriteBurst: 4}
 		for _, limits := range []corvo.RateLimits{all, {WriteBurst: 5}, {}} {
 			must(t, access.SetRateLimits(ctx, "shop", limits))

@@ -3,18 +3,23 @@ package corvo
 import (
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 )
 
-// lostFor is how long a leader that did not answer is not tried again.
+// lostFor is how long a server that has failed a call or a probe is not followed as the leader.
 const lostFor = 10 * time.Second
 
-// servers chooses one of several servers of a cluster. Calls go to the same one until it does not answer, then to the
-// next. Each of them takes any call; streams of workers go to the leader, whose address the others return.
+// servers chooses the node of a cluster that gets the calls. Any node takes any call, so the client stays with one until
+// it fails, and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names
+// it, which saves the cluster from forwarding every call.
 type servers struct {
 	urls []string // without slashes at their ends
+	// probe reports whether the leader's URL can be used in place of the current one.
+	probe   func(ctx context.Context, leader, current string) bool
+	probing sync.Mutex // is held during a probe
 
 	mu        sync.Mutex
 	current   string
@@ -28,6 +33,8 @@ type target struct {
 	url string
 	// proxied: the server should forward a stream to the leader.
 	proxied bool
+	// anonymous: the call is sent without the credential and without the application's own headers.
+	anonymous bool
 	// deadline is what the server is told instead of the context's deadline. 0: the context's.
 	deadline time.Duration
 }
@@ -77,27 +84,71 @@ func (s *servers) failed(t target, err *Error) {
 		return
 	}
 	s.lost, s.lostUntil, s.proxied = t.url, time.Now().Add(lostFor), false
-	next := 0
-	for i, one := range s.urls {
-		if one == t.url {
-			next = (i + 1) % len(s.urls)
-		}
-	}
-	s.current = s.urls[next]
+	s.current = s.urls[(slices.Index(s.urls, t.url)+1)%len(s.urls)]
 }
 
-// follow goes to the leader that a server named. A leader out of reach is used through that server.
-func (s *servers) follow(t target, leader string) {
+// followInBackground moves to the leader to which a server has forwarded a call. Calls keep going to the current server
+// during the probe, so a leader that is out of reach does not delay them.
+func (s *servers) followInBackground(ctx context.Context, t target, leader string) {
 	leader = strings.TrimRight(leader, "/")
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t.url != s.current || !isBaseURL(leader) {
+	if s.mayFollow(t, leader) && s.probing.TryLock() {
+		go func() {
+			defer s.probing.Unlock()
+			s.probeAndFollow(ctx, t, leader)
+		}()
+	}
+}
+
+// redirectStreams is called when a server has rejected a stream. The next one goes to the leader, or else through that
+// server.
+func (s *servers) redirectStreams(ctx context.Context, t target, leader string) {
+	leader = strings.TrimRight(leader, "/")
+	if !isBaseURL(leader) {
 		return
 	}
+	if !slices.Contains(s.urls, leader) {
+		s.probing.Lock()
+		s.probeAndFollow(ctx, t, leader)
+		s.probing.Unlock()
+	} else if s.mayFollow(t, leader) {
+		s.move(t, leader)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t.url == s.current {
+		s.proxied = true
+	}
+}
+
+func (s *servers) probeAndFollow(ctx context.Context, t target, leader string) {
+	if !s.mayFollow(t, leader) {
+		return
+	}
+	if s.probe(ctx, leader, t.url) {
+		s.move(t, leader)
+	} else if ctx.Err() == nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.lost, s.lostUntil = leader, time.Now().Add(lostFor)
+	}
+}
+
+// mayFollow reports whether it is worth trying the leader that a server has named. Credentials never leave TLS.
+func (s *servers) mayFollow(t target, leader string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t.url != s.current || leader == t.url || (isTLS(t.url) && !isTLS(leader)) {
+		return false
+	}
 	isLost := leader == s.lost && time.Now().Before(s.lostUntil)
-	// Credentials do not leave TLS.
-	s.proxied = isLost || (isTLS(t.url) && !isTLS(leader))
-	if !s.proxied {
-		s.current = leader
+	return !isLost && isBaseURL(leader)
+}
+
+// move makes the leader the current server, unless another call has left the server that named it.
+func (s *servers) move(from target, leader string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if from.url == s.current {
+		s.current, s.proxied = leader, false
 	}
 }

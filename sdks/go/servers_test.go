@@ -1,6 +1,7 @@
 package corvo
 
 import (
+	"context"
 	"testing"
 	"time"
 )
@@ -11,6 +12,7 @@ func TestServers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.probe = func(_ context.Context, leader, _ string) bool { return leader == "http://d:1" }
 	expect := func(url string, proxied bool) {
 		t.Helper()
 		if got := s.pick(); got.url != url || got.proxied != proxied {
@@ -23,19 +25,24 @@ func TestServers(t *testing.T) {
 	s.failed(target{url: "http://a:1"}, gone)
 	s.failed(target{url: "http://a:1"}, gone) // another call has noticed it, too
 	expect("http://b:1", false)
-	s.follow(target{url: "http://b:1"}, "http://a:1") // which has just failed
+	s.redirectStreams(t.Context(), target{url: "http://b:1"}, "http://a:1") // which has just failed
 	expect("http://b:1", true)
 	s.lostUntil = time.Now()
-	s.follow(target{url: "http://b:1"}, "http://d:1/") // a leader that is not on the list
+	s.redirectStreams(t.Context(), target{url: "http://b:1"}, "http://d:1/") // a leader that is not on the list
 	expect("http://d:1", false)
 	s.failed(target{url: "http://d:1"}, gone)
 	expect("http://a:1", false)
-	s.follow(target{url: "http://a:1"}, "not an address")
+	s.redirectStreams(t.Context(), target{url: "http://a:1"}, "not an address")
 	expect("http://a:1", false)
+	s.redirectStreams(t.Context(), target{url: "http://a:1"}, "http://e:1") // which fails its probe
+	expect("http://a:1", true)
 
 	for _, secure := range []string{"https://a:1", "HTTPS://a:1"} {
 		s, _ = newServers(secure)
-		s.follow(target{url: secure}, "http://b:1") // credentials do not leave TLS
+		s.probe = func(context.Context, string, string) bool { return true }
+		s.redirectStreams(t.Context(), target{url: secure}, "http://b:1") // credentials do not leave TLS
+		s.followInBackground(t.Context(), target{url: secure}, "http://b:1")
+		s.probing.Lock() // waits for a probe, if one has started
 		expect(secure, true)
 	}
 	for _, wrong := range []string{"", "localhost:8080", "http://a,", "ftp://a"} {

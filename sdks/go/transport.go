@@ -98,6 +98,9 @@ func (c *connector) identify(request *http.Request, t target) error {
 	header := request.Header
 	header.Set("X-Corvo-Client-Name", sdkName)
 	header.Set("X-Corvo-Client-Version", sdkVersion)
+	if t.anonymous {
+		return nil
+	}
 	header.Set("X-Corvo-Namespace-Must-Exist", "1") // a mistyped name must not look like an empty namespace
 	header.Set("X-Corvo-No-Stale-Reads", "1")       // a node without a leader must not answer from its old state
 	for _, own := range c.o.headers {

@@ -11,6 +11,7 @@ from typing import Any
 
 import grpc
 
+from corvo.v1 import auth_pb2 as auth
 from corvo.v1 import worker_pb2 as pb
 
 _REQUESTS = {
@@ -21,19 +22,36 @@ _REQUESTS = {
     "Enqueue": pb.EnqueueRequest,
     "Fail": pb.FailRequest,
     "Release": pb.ReleaseRequest,
+    "GetServerInfo": pb.GetServerInfoRequest,
+    "WhoAmI": auth.WhoAmIRequest,
+}
+_PROBES: dict[str, tuple[str, Any]] = {
+    "GetServerInfo": ("/corvo.v1.WorkerService/GetServerInfo", pb.GetServerInfoResponse),
+    "WhoAmI": ("/corvo.v1.AuthService/WhoAmI", auth.WhoAmIResponse),
 }
 
 
 class FakeServer:
-    """`answer(method, request)` returns a message or a status. As a context manager it gives its URL."""
+    """`answer(method, request)` returns a message or a status. As a context manager it gives its URL.
 
-    def __init__(self, answer: Callable[[str, Any], Any]) -> None:
+    With the URL of a `leader`, it acts as a follower of that server: it names it in each response, and forwards the
+    calls of a probe.
+    """
+
+    def __init__(self, answer: Callable[[str, Any], Any], leader: str | None = None) -> None:
+        self._leader = leader
         self._answer = answer
         self._server = grpc.server(futures.ThreadPoolExecutor(8))
         self._server.add_generic_rpc_handlers((_Handler(self._call),))
         self._port = self._server.add_insecure_port("127.0.0.1:0")
 
     def _call(self, method: str, request: Any, context: grpc.ServicerContext) -> Any:
+        if self._leader:
+            context.send_initial_metadata((("corvo-leader", self._leader),))
+        if self._leader and method in _PROBES:
+            path, response = _PROBES[method]
+            with grpc.insecure_channel(self._leader.removeprefix("http://")) as channel:
+                return response.FromString(channel.unary_unary(path)(b""))
         answer = self._answer(method, request)
         if isinstance(answer, grpc.StatusCode):
             context.abort(answer, "no")

@@ -55,7 +55,10 @@ async def test_fulltext_and_drain(client: corvo.Client, queue: str) -> None:
 
 
 async def test_billing(server: RealServer, client: corvo.Client, queue: str) -> None:
-    await client.access.create_namespace(queue)
+    with pytest.raises(corvo.InvalidRequestError):
+        await client.access.create_namespace(queue, shard=1)  # the server has one shard
+    await client.access.create_namespace(queue, shard=0)
+    assert (queue, None, None) in [(one.name, one.shard, one.leader_id) for one in await client.access.namespaces()]
     async with corvo.connect(server.url, namespace=queue) as other:
         await other.enqueue("q", 1)
         (job,) = await other.fetch(["q"])

@@ -16,6 +16,7 @@ from watching import Events, until
 import corvo
 from corvo.deliveries import Deliveries
 from corvo.retry import Backoff
+from corvo.servers import Servers
 from corvo.v1 import worker_pb2 as pb
 from corvo.work_calls import refuses_frames
 
@@ -65,9 +66,22 @@ async def test_frames_follow_the_leader(server: RealServer, queue: str) -> None:
             return pb.HeartbeatResponse()
         return pb.LifecycleStreamResponse(error="NOT_LEADER", leader_addr=server.url)
 
-    with FakeServer(follower) as url:
+    with FakeServer(follower, server.url) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [double]), corvo.connect(server.url) as other:
             assert await other.call(double, 2, timeout=60) == 4
+
+
+async def test_a_blocking_producer_follows_the_leader(server: RealServer, queue: str) -> None:
+    forwarded = pb.EnqueueResponse(job_id="forwarded", status="pending")
+    with FakeServer(lambda *_: forwarded, server.url) as url, corvo.connect_sync(url, tries=1) as client:
+        assert client.enqueue(queue, 1).id == "forwarded"
+        await until(lambda: client.enqueue(queue, 1).id != "forwarded")
+
+
+def test_credentials_do_not_leave_tls() -> None:
+    servers = Servers(["https://a:1", "http://b:1"], corvo.Tls())
+    servers.redirect_frames("https://a:1", "http://b:1", ())
+    assert (servers.current, servers.frame_metadata) == ("https://a:1", (("x-corvo-proxy-stream", "1"),))
 
 
 @pytest.mark.parametrize(

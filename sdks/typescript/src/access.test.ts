@@ -59,7 +59,7 @@ test("a namespace that does not exist is an error, and is not made by a slip", a
   await expect(nope.enqueue("work", {})).rejects.toMatchObject(missing);
   await expect(nope.queues()).rejects.toMatchObject(missing);
   await expect(admin.access.createKey("k", { namespace: "nope" })).rejects.toMatchObject(missing);
-  expect(await admin.access.namespaces()).toEqual(["default"]);
+  expect(await admin.access.namespaces()).toEqual([{ name: "default", shard: undefined, leaderId: "" }]);
   await nope.access.createNamespace("nope");
   expect(await nope.queues()).toEqual([]);
   await nope.access.deleteNamespace("nope");
@@ -80,8 +80,8 @@ test("namespaces do not see each other", async () => {
   const inside = connect({ url: server.url, apiKey: rootKey, namespace: "acme" });
   expect((await inside.job(id))?.queue).toBe("work");
   inside.close();
-  expect(await admin.access.namespaces()).toEqual(["acme", "default"]);
-  expect(await acme.access.namespaces()).toEqual(["acme"]);
+  expect(await admin.access.namespaces()).toMatchObject([{ name: "acme" }, { name: "default" }]);
+  expect(await acme.access.namespaces()).toMatchObject([{ name: "acme" }]);
   await admin.access.deleteNamespace("acme");
   acme.close();
 });

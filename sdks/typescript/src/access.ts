@@ -46,6 +46,23 @@ export interface Role {
   permissions: Permission[];
 }
 
+/** A namespace, and where it is stored. */
+export interface NamespaceInfo {
+  name: string;
+  /** The shard that stores the namespace, counted from 0. It is undefined if the server has only one shard. */
+  shard: number | undefined;
+  /** The name of the node that leads that shard. It is empty if the server has only one shard, or during an election. */
+  leaderId: string;
+}
+
+export interface NamespaceOptions extends ChangeOptions {
+  /**
+   * The shard that will store the namespace, counted from 0. The default is the shard with the fewest namespaces. A
+   * namespace never changes its shard, so the call fails if it already has another one.
+   */
+  shard?: number;
+}
+
 /** Per key; what is absent is the server's limit. */
 export interface RateLimits {
   readRps?: number;
@@ -185,12 +202,14 @@ export class Access {
     await this.change(options, (o, requestId) => this.auth.deleteRole({ name, requestId }, o));
   }
 
-  async namespaces(options: CallOptions = {}): Promise<string[]> {
-    return (await this.repeat(options, (o) => this.ns.listNamespaces({}, o))).namespaces.map((one) => one.name);
+  /** Returns the namespaces, sorted by name. */
+  async namespaces(options: CallOptions = {}): Promise<NamespaceInfo[]> {
+    const { namespaces } = await this.repeat(options, (o) => this.ns.listNamespaces({}, o));
+    return namespaces.map(({ name, shard, leaderId }) => ({ name, shard, leaderId }));
   }
 
-  async createNamespace(name: string, options: ChangeOptions = {}): Promise<void> {
-    await this.change(options, (o, requestId) => this.ns.createNamespace({ name, requestId }, o));
+  async createNamespace(name: string, { shard, ...options }: NamespaceOptions = {}): Promise<void> {
+    await this.change(options, (o, requestId) => this.ns.createNamespace({ name, shard, requestId }, o));
   }
 
   async deleteNamespace(name: string, options: ChangeOptions = {}): Promise<void> {

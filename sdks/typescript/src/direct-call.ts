@@ -8,6 +8,7 @@ import { errorFromJsonBytes, trailerDemux, validateResponse } from "@connectrpc/
 import type { Http2SessionManager } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { messageBytesMax } from "./message-size.js";
+import { leaderHeader } from "./servers.js";
 import { Turns } from "./turns.js";
 
 type Sessions = Pick<Http2SessionManager, "request" | "notifyResponseByteRead">;
@@ -53,6 +54,7 @@ export function directCalls(
         service: method.parent,
         method,
         message: decode(method, body),
+        leader: head[leaderHeader],
         get header() {
           return trailerDemux(headersOf(head))[0];
         },

@@ -92,10 +92,14 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
   if (!connecting) return;
 
   const bearerToken = token && (async () => (await token) ?? "");
-  const { transport, close: disconnect } = openServers({ ...connecting, bearerToken }, true, (unary) => ({
-    unary,
-    stream: () => Promise.reject(new Error("the heartbeat thread opens no streams")),
-  }));
+  const { transport, close: disconnect } = openServers(
+    { ...connecting, bearerToken },
+    { impatient: true },
+    (unary) => ({
+      unary,
+      stream: () => Promise.reject(new Error("the heartbeat thread opens no streams")),
+    }),
+  );
   const rpc = createClient(WorkerService, transport);
   let toldGivenUp = false;
   const intervalMs = leaseMs / 3;

@@ -3,6 +3,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { Interceptor, Transport } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { probeLeader } from "./leader-probe.js";
 import { messageBytesMax } from "./message-size.js";
 import { noStaleReads, openServers } from "./sessions.js";
 import { baseUrlOf, type Credentials, identify } from "./transport-options.js";
@@ -36,7 +37,7 @@ const direct = new Set<DescMethod>([WorkerService.method.enqueue, WorkerService.
 
 /** For all calls. Those that add jobs take the short way of `directCalls`. */
 export function openTransport(connecting: Connecting): OpenTransport {
-  return openServers(connecting, false, (directCall, baseUrl, sessionManager, identity) => {
+  return openServers(connecting, { probeLeader }, (directCall, baseUrl, sessionManager, identity) => {
     const { unary, stream } = createConnectTransport({
       baseUrl,
       httpVersion: "2",

@@ -2,11 +2,13 @@ import { once } from "node:events";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import { Code, ConnectError, createRouterTransport, type Transport } from "@connectrpc/connect";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { AckOutcome, type LifecycleStreamRequest, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { serveInRealTime } from "../../../server/test/harness.js";
 import { CorvoClient } from "./client.js";
 import { connect, Worker } from "./index.js";
+import { type ProbeConnection, probeLeader } from "./leader-probe.js";
 import { Servers } from "./servers.js";
 import { during, Events } from "./testing/events.js";
 import { never } from "./testing/fake-server.js";
@@ -19,6 +21,7 @@ class FakeCluster {
   named: string | undefined;
   readonly log: string[] = [];
   readonly frames: LifecycleStreamRequest[] = [];
+  readonly probed: string[] = [];
   jobs = 1;
   /** Acknowledgements whose answers get lost, with the leader. */
   lost = 0;
@@ -28,8 +31,9 @@ class FakeCluster {
   readonly open = (url: string): Transport =>
     createRouterTransport(({ service }) =>
       service(WorkerService, {
-        enqueue: () => {
+        enqueue: (_, { responseHeader }) => {
           this.reach(url, "enqueue");
+          if (url !== this.leader) responseHeader.set("Corvo-Leader", this.named ?? this.leader);
           return { jobId: "job_1", status: "pending" };
         },
         streamLifecycle: (frames, { signal, requestHeader }) =>
@@ -69,7 +73,11 @@ class FakeCluster {
   }
 
   client(): CorvoClient {
-    const { transport } = new Servers(this.urls, this.open);
+    const probe = async (leader: string) => {
+      this.probed.push(leader);
+      return !this.down.has(leader);
+    };
+    const { transport } = new Servers(this.urls, this.open, { probe });
     return new CorvoClient({ transport, backoff: { baseMs: 1, capMs: 5 } });
   }
 }
@@ -107,6 +115,50 @@ test("a call that one server does not answer goes to the next, and later calls s
   await client.enqueue("q", 1);
   await client.enqueue("q", 1);
   expect(cluster.log).toEqual(["enqueue a", "enqueue b", "enqueue b"]);
+});
+
+/** Adds a job each second, three times. */
+async function produce(cluster: FakeCluster): Promise<void> {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const client = cluster.client();
+  for (let i = 0; i < 3; i++) {
+    await client.enqueue("q", 1);
+    await vi.advanceTimersByTimeAsync(1000);
+  }
+}
+
+test("a producer moves to the leader after a probe", async () => {
+  const cluster = new FakeCluster();
+  await produce(cluster);
+  expect(cluster.log).toEqual(["enqueue a", "enqueue c", "enqueue c"]);
+});
+
+test("a leader that fails its probe gets no call, and is not probed again at once", async () => {
+  const cluster = new FakeCluster();
+  cluster.down.add(cluster.leader);
+  await produce(cluster);
+  expect(cluster.log).toEqual(["enqueue a", "enqueue a", "enqueue a"]);
+  expect(cluster.probed).toEqual([cluster.leader]);
+});
+
+test.each(["http://c", "no URL"])("a producer with TLS ignores the leader %s", async (named) => {
+  const cluster = new FakeCluster(["https://a"]);
+  cluster.named = named;
+  await produce(cluster);
+  expect(cluster.probed).toEqual([]);
+});
+
+test("a leader fails its probe if it sees another caller, as when a proxy adds the namespace", async () => {
+  const node = (namespace: string): ProbeConnection => {
+    const { unary } = createRouterTransport(({ rpc }) => {
+      rpc(WorkerService.method.getServerInfo, () => ({ clusterId: "1" }));
+      rpc(AuthService.method.whoAmI, () => ({ principal: "app", role: "admin", namespace }));
+    });
+    return { withCredential: unary, withoutCredential: unary, close() {} };
+  };
+  expect(await probeLeader(node("acme"), node("acme"))).toBe(true);
+  expect(await probeLeader(node("default"), node("acme"))).toBe(false);
 });
 
 test("a worker goes to the leader that a server names, without an error", async () => {

@@ -7,13 +7,29 @@ import { baseUrlOf } from "./transport-options.js";
 const proxyStreamHeader = "x-corvo-proxy-stream";
 /** No answer came, or the server ends, or it has not found a leader for a while. */
 const leaveReasons = new Set(["UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"]);
-/** A leader that did not answer is not tried again for this time. */
+/** A server that has failed a call or a probe is not followed as the leader for this long. */
 const lostMs = 10_000;
-const isTls = (url: string): boolean => new URL(url).protocol === "https:";
+/** A probe keeps the process alive while it runs. It starts this late, so that a short script exits without one. */
+const probeDelayMs = 500;
+const isTls = (url: string): boolean => /^https:/i.test(url);
+
+/** A node that has forwarded a call to the leader of the caller's namespace names that leader's URL in this header. */
+export const leaderHeader = "corvo-leader";
+
+export interface ServersOptions {
+  /** Whether a call that times out is also a reason to move on to the next server. */
+  impatient?: boolean;
+  /**
+   * Resolves with whether `leader` can be used in place of `current`, and never rejects. Without it, the `Corvo-Leader`
+   * header is ignored.
+   */
+  probe?: (leader: string, current: string) => Promise<boolean>;
+}
 
 /**
- * One of several servers of a cluster at a time. Calls go to the same one until it does not answer, then to the next. Any of them takes
- * any call; streams of workers go to the leader, whose address the others tell.
+ * Chooses the node of a cluster that gets the calls. Any node takes any call, so the client stays with one until it fails,
+ * and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names it, which
+ * saves the cluster from forwarding every call.
  */
 export class Servers {
   private current: string;
@@ -21,6 +37,8 @@ export class Servers {
   private lost = { url: "", untilMs: 0 };
   /** The leader is out of reach: the current server passes streams on. */
   private proxied = false;
+  private isProbeScheduled = false;
+  private runningProbe: Promise<void> | undefined;
   private readonly transports = new Map<string, Transport>();
 
   constructor(
@@ -28,8 +46,7 @@ export class Servers {
     private readonly urls: readonly string[],
     /** `gone` is to be called when a server cannot be reached. */
     private readonly open: (url: string, gone: (error: unknown) => void) => Transport,
-    /** True: a call that took too long is a reason to go on to the next server, too. */
-    private readonly impatient = false,
+    private readonly options: ServersOptions = {},
   ) {
     this.current = urls[0];
   }
@@ -38,7 +55,11 @@ export class Servers {
     unary: async (...call) => {
       const url = this.current;
       try {
-        return await this.of(url).unary(...call);
+        const response = await this.of(url).unary(...call);
+        // A direct call has the value as a property, because building its `header` is slow.
+        const leader = "leader" in response ? response.leader : response.header.get(leaderHeader);
+        if (typeof leader === "string") this.scheduleProbe(url, baseUrlOf(leader));
+        return response;
       } catch (thrown) {
         this.failed(url, thrown);
         throw thrown;
@@ -62,7 +83,7 @@ export class Servers {
     try {
       for await (const message of messages) {
         const { error, leaderAddr } = message as Partial<LifecycleStreamResponse>;
-        if (error === "NOT_LEADER") this.follow(url, baseUrlOf(leaderAddr ?? ""));
+        if (error === "NOT_LEADER") await this.redirectStreams(url, baseUrlOf(leaderAddr ?? ""));
         yield message;
       }
     } catch (thrown) {
@@ -81,17 +102,53 @@ export class Servers {
   /** Other calls may have noticed it before. */
   private failed(url: string, thrown: unknown): void {
     const { reason } = toCorvoError(thrown);
-    if (url !== this.current || !(leaveReasons.has(reason) || (this.impatient && reason === "TIMEOUT"))) return;
-    this.lost = { url, untilMs: performance.now() + lostMs };
-    this.proxied = false;
-    this.current = this.urls[(this.urls.indexOf(url) + 1) % this.urls.length];
+    if (url !== this.current || !(leaveReasons.has(reason) || (this.options.impatient && reason === "TIMEOUT"))) return;
+    this.markLost(url);
+    this.moveTo(this.urls[(this.urls.indexOf(url) + 1) % this.urls.length]);
   }
 
-  private follow(url: string, leader: string): void {
-    if (url !== this.current || !URL.canParse(leader)) return;
+  /** Calls keep going to the current server meanwhile, so a leader that is out of reach does not delay them. */
+  private scheduleProbe(url: string, leader: string): void {
+    if (this.isProbeScheduled || !this.options.probe || !this.mayFollow(url, leader)) return;
+    this.isProbeScheduled = true;
+    setTimeout(() => {
+      this.isProbeScheduled = false;
+      void this.probeAndFollow(url, leader);
+    }, probeDelayMs).unref();
+  }
+
+  /** The server at `url` has rejected a stream. The next one goes to the leader, or else through that server. */
+  private async redirectStreams(url: string, leader: string): Promise<void> {
+    if (!URL.canParse(leader)) return;
+    if (!this.urls.includes(leader)) await this.probeAndFollow(url, leader);
+    else if (this.mayFollow(url, leader)) this.moveTo(leader);
+    if (url === this.current) this.proxied = true;
+  }
+
+  private async probeAndFollow(url: string, leader: string): Promise<void> {
+    while (this.runningProbe) await this.runningProbe;
+    if (!this.mayFollow(url, leader)) return;
+    this.runningProbe = this.options.probe?.(leader, url).then((isUsable) => {
+      this.runningProbe = undefined;
+      if (!isUsable) this.markLost(leader);
+      else if (url === this.current) this.moveTo(leader);
+    });
+    await this.runningProbe;
+  }
+
+  /** Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS. */
+  private mayFollow(url: string, leader: string): boolean {
+    if (url !== this.current || leader === url || (isTls(url) && !isTls(leader))) return false;
     const isLost = leader === this.lost.url && performance.now() < this.lost.untilMs;
-    // Credentials do not leave TLS.
-    this.proxied = isLost || (isTls(url) && !isTls(leader));
-    if (!this.proxied) this.current = leader;
+    return !isLost && /^https?:/i.test(leader) && URL.canParse(leader);
+  }
+
+  private moveTo(url: string): void {
+    this.current = url;
+    this.proxied = false;
+  }
+
+  private markLost(url: string): void {
+    this.lost = { url, untilMs: performance.now() + lostMs };
   }
 }

@@ -2,20 +2,26 @@ import type { ClientHttp2Stream } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { Http2SessionManager } from "@connectrpc/connect-node";
 import { directCalls } from "./direct-call.js";
+import type { ProbeConnection } from "./leader-probe.js";
 import type { Connecting, OpenTransport, TlsOptions } from "./node-transport.js";
-import { Servers } from "./servers.js";
+import { Servers, type ServersOptions } from "./servers.js";
 import { Identity } from "./transport-options.js";
 
 /** A node without a leader must not answer from its old state. With this header it refuses, and the call goes to the next server. */
 export const noStaleReads = "x-corvo-no-stale-reads";
 
+interface OpenOptions extends Pick<ServersOptions, "impatient"> {
+  /** This is an argument so that the heartbeat thread, which follows no leader, does not have to load it. */
+  probeLeader?: (leader: ProbeConnection, current: ProbeConnection) => Promise<boolean>;
+}
+
 /**
- * One HTTP/2 connection to each server that is used, opened by its first call, reopened when it breaks. `impatient`: see `Servers`. `complete`
- * makes the transport to one server.
+ * One HTTP/2 connection to each server that is used, opened by its first call, reopened when it breaks. `complete` makes the
+ * transport to one server.
  */
 export function openServers(
   { urls, tls, ...credentials }: Connecting,
-  impatient: boolean,
+  { impatient, probeLeader }: OpenOptions,
   complete: (
     directCall: Transport["unary"],
     baseUrl: string,
@@ -25,17 +31,34 @@ export function openServers(
 ): OpenTransport {
   const identity = new Identity(credentials);
   const headers = async () => ({ ...(await identity.headers()), [noStaleReads]: "1" });
-  const opened: Sessions[] = [];
+  const opened = new Set<Sessions>();
+  let isClosed = false;
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
     const sessions = new Sessions(baseUrl, tls, gone);
-    opened.push(sessions);
+    opened.add(sessions);
     return complete(directCalls(baseUrl, sessions, headers), baseUrl, sessions, identity);
   };
+  const openForProbe = (baseUrl: string): ProbeConnection => {
+    const sessions = new Sessions(baseUrl, tls, () => {});
+    opened.add(sessions);
+    return {
+      withCredential: directCalls(baseUrl, sessions, headers),
+      withoutCredential: directCalls(baseUrl, sessions, async () => ({})),
+      close() {
+        opened.delete(sessions);
+        sessions.abort();
+      },
+    };
+  };
+  const probe =
+    probeLeader &&
+    (async (leader: string, current: string) => !isClosed && probeLeader(openForProbe(leader), openForProbe(current)));
   const close = (): void => {
+    isClosed = true;
     identity.cancel();
     for (const sessions of opened) sessions.abort();
   };
-  return { transport: new Servers(urls, open, impatient).transport, close };
+  return { transport: new Servers(urls, open, { impatient, probe }).transport, close };
 }
 
 /** How long a connection may take to open. A host that is gone does not refuse it, and the system waits for minutes. */

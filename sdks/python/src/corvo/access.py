@@ -15,6 +15,21 @@ from .views import view
 
 
 @dataclass(frozen=True, slots=True)
+class NamespaceInfo:
+    """A namespace, and where it is stored.
+
+    Attributes:
+        shard: The shard that stores the namespace, counted from 0. It is None if the server has only one shard.
+        leader_id: The name of the node that leads that shard. It is None if the server has only one shard, or during
+            an election.
+    """
+
+    name: str
+    shard: int | None
+    leader_id: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Key:
     """An API key without its text. `key_hash` names it. `queue_scope` None: all queues."""
 
@@ -164,16 +179,21 @@ class Access(Calls):
         request = auth.UnassignRoleRequest(key_hash=key_hash, role=role)
         await self._change("AuthService/UnassignRole", request, auth.UnassignRoleResponse, request_id)
 
-    async def namespaces(self) -> list[str]:
-        """Names of all namespaces."""
+    async def namespaces(self) -> list[NamespaceInfo]:
+        """Returns the namespaces, sorted by name."""
         answer = await self._connection.call(
             "NamespaceService/ListNamespaces", ns.ListNamespacesRequest(), ns.ListNamespacesResponse
         )
-        return [one.name for one in answer.namespaces]
+        return [view(NamespaceInfo, one) for one in answer.namespaces]
 
-    async def create_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Adds a namespace: 1 to 63 lower-case letters, digits and dashes."""
-        request = ns.CreateNamespaceRequest(name=name)
+    async def create_namespace(self, name: str, *, shard: int | None = None, request_id: str | None = None) -> None:
+        """Adds a namespace: 1 to 63 lower-case letters, digits and dashes.
+
+        Args:
+            shard: The shard that will store the namespace, counted from 0. The default is the shard with the fewest
+                namespaces. A namespace never changes its shard, so the call fails if it already has another one.
+        """
+        request = ns.CreateNamespaceRequest(name=name, shard=shard)
         await self._change("NamespaceService/CreateNamespace", request, ns.CreateNamespaceResponse, request_id)
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import sys
 import threading
 import time
 from contextlib import suppress
@@ -19,7 +18,7 @@ from .errors import CorvoError, error_of, passing
 from .event_calls import EventCalls
 from .job_calls import JobCalls
 from .servers import Servers
-from .threads import post
+from .threads import post, threads_are_greenlets
 from .views import FINAL, Event, JobInfo
 from .wire import Cancellable, iterate, run
 
@@ -124,9 +123,8 @@ class Endings:
         return max(_LOOK_AGAIN_S, jobs / 100) if self._live else max(_POLL_S, jobs / 500)
 
     def _start(self) -> None:
-        gevent = sys.modules.get("gevent.monkey")
-        if gevent and gevent.is_module_patched("threading"):
-            return  # threads are greenlets: unless grpc knows that, a stream stops all others while it waits
+        if threads_are_greenlets():
+            return
         with self._lock:
             if self._connection.servers and not (self._watcher and self._watcher.is_alive()):
                 self._watcher = threading.Thread(

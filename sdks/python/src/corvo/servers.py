@@ -6,6 +6,7 @@ import os
 import threading
 import time
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -14,7 +15,9 @@ from urllib.parse import urlsplit
 import grpc
 
 from .errors import CorvoError, error_of
+from .leader_probe import Metadata, probe_leader
 from .requests import MESSAGE_BYTES_MAX
+from .threads import threads_are_greenlets
 
 _OPTIONS = (
     # A silent peer is noticed after 15 s, well within the shortest default lease.
@@ -33,7 +36,7 @@ _OPTIONS = (
 _LEAVE = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
 """No answer came, or the server ends, or it has not found a leader for a while."""
 _LOST_S = 10.0
-"""A leader that did not answer is not tried again for this time."""
+"""A server that has failed a call or a probe is not followed as the leader for this long."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,24 +70,38 @@ def addresses(urls: str | Sequence[str]) -> list[str]:
     given = urls.split(",") if isinstance(urls, str) else list(urls)
     found = [url.strip().rstrip("/") for url in given]
     for url in found:
-        parts = urlsplit(url)
-        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path:
+        if not _is_address(url):
             raise ValueError(f"url: {url!r} is not an address like http://localhost:8080")
     if not found:
         raise ValueError("url: the list has no address")
     return found
 
 
-class Servers:
-    """One of several servers at a time: the same one until it does not answer, then the next.
+def _is_address(url: str) -> bool:
+    try:
+        parts = urlsplit(url)
+        return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0 and not parts.path
+    except ValueError:
+        return False
 
-    Any of them takes any call. Frames of workers go to the leader, whose address the others tell. Threads may share it.
+
+def _is_tls(url: str) -> bool:
+    return url.lower().startswith("https:")
+
+
+class Servers:
+    """Chooses the node of a cluster that gets the calls. Threads may share it.
+
+    Any node takes any call, so the client stays with one until it fails, and then moves on to the next configured URL.
+    It also moves to the leader of its namespace when a node names it, which saves the cluster from forwarding every
+    call.
     """
 
     def __init__(self, urls: Sequence[str], tls: Tls) -> None:
         self._urls = urls
         self._tls = tls
         self._lock = threading.Lock()
+        self._probing = threading.Lock()
         self._current = urls[0]
         self._lost = ("", 0.0)
         self._proxied = False
@@ -101,7 +118,7 @@ class Servers:
         return self._current
 
     @property
-    def frame_metadata(self) -> tuple[tuple[str, str], ...]:
+    def frame_metadata(self) -> Metadata:
         """Asks the server to pass frames on, if the leader is out of reach from here."""
         return (("x-corvo-proxy-stream", "1"),) if self._proxied else ()
 
@@ -111,10 +128,12 @@ class Servers:
             raise error_of("the client is closed", reason="CANCELLED", code="canceled")
         if self._pid != os.getpid():  # a channel does not survive a fork
             self._pid, self._methods, self._channels = os.getpid(), {}, {}
+            self._probing = threading.Lock()
         found = self._methods.get((url, kind, path))
         if found is None:
             with self._lock:
                 channel = self._channels.get(url) or self._open(url)
+                self._channels[url] = channel
                 make = getattr(channel, kind)
                 found = make(path, request_serializer=_bytes_of, response_deserializer=response)
                 self._methods[url, kind, path] = found
@@ -127,13 +146,11 @@ class Servers:
         target = f"{host}:{parts.port or (443 if secure else 80)}"
         local = parts.hostname in ("localhost", "::1") or str(parts.hostname).startswith("127.")
         options = [*_OPTIONS, ("grpc.enable_http_proxy", 0 if local else 1)]
-        channel = (
+        return (
             grpc.secure_channel(target, self._tls.credentials(), options)
             if secure
             else grpc.insecure_channel(target, options)
         )
-        self._channels[url] = channel
-        return channel
 
     def failed(self, url: str, error: CorvoError) -> None:
         """A call to a server failed. Other calls may have noticed it before."""
@@ -144,15 +161,50 @@ class Servers:
         at = self._urls.index(url) if url in self._urls else -1
         self._current = self._urls[(at + 1) % len(self._urls)]
 
-    def follow(self, url: str, leader: str) -> None:
-        """A server said that another one leads."""
-        if url != self._current or not leader:
+    def follow_in_background(self, url: str, leader: str, credential: Metadata) -> None:
+        """Moves to the leader to which the server at `url` has forwarded a call.
+
+        Calls keep going to the current server during the probe, so a leader that is out of reach does not delay them.
+        """
+        leader = leader.rstrip("/")
+        if self._probing.locked() or not self._may_follow(url, leader) or threads_are_greenlets():
             return
-        lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
-        # Credentials do not leave TLS.
-        self._proxied = lost or (urlsplit(url).scheme == "https" and not leader.lower().startswith("https:"))
-        if not self._proxied:
-            self._current = leader.rstrip("/")
+        probe = threading.Thread(
+            target=self._probe_and_follow, args=(url, leader, credential), name="corvo-probe", daemon=True
+        )
+        with suppress(RuntimeError):  # no thread can be started, for example because the interpreter exits
+            probe.start()
+
+    def redirect_frames(self, url: str, leader: str, credential: Metadata) -> None:
+        """The server at `url` has rejected a frame. The next one goes to the leader, or else through that server."""
+        leader = leader.rstrip("/")
+        if leader not in self._urls:
+            self._probe_and_follow(url, leader, credential)
+        elif self._may_follow(url, leader):
+            self._current, self._proxied = leader, False
+        if url == self._current:
+            self._proxied = True
+
+    def _probe_and_follow(self, url: str, leader: str, credential: Metadata) -> None:
+        with self._probing:
+            current = self._channels.get(url)
+            if current is None or not self._may_follow(url, leader):
+                return
+            # The probe opens a channel only for its own use, because grpc would keep reconnecting one that stays open.
+            existing = self._channels.get(leader)
+            with nullcontext(existing) if existing else self._open(leader) as channel:
+                is_usable = probe_leader(channel, current, credential)
+            if not is_usable:
+                self._lost = (leader, time.monotonic() + _LOST_S)
+            elif url == self._current:
+                self._current, self._proxied = leader, False
+
+    def _may_follow(self, url: str, leader: str) -> bool:
+        """Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS."""
+        if url != self._current or leader == url or (_is_tls(url) and not _is_tls(leader)):
+            return False
+        is_lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
+        return not is_lost and _is_address(leader)
 
     def close(self) -> None:
         """Ends all calls, and refuses later ones."""

@@ -123,7 +123,7 @@ class Awaiting:
             except asyncio.CancelledError:
                 call.cancel()
                 raise
-            answer: Response = answered(self._servers, url, call.result())
+            answer: Response = answered(self._servers, url, call.result(), call, metadata)
             return answer
 
     async def stream(
@@ -190,7 +190,8 @@ class Blocking:
         url = self._servers.current
         with translated(self._servers, url):
             method = self._servers.method(url, "unary_unary", path, response.FromString)
-            answer: Response = answered(self._servers, url, method(request, timeout=timeout, metadata=metadata))
+            result, call = method.with_call(request, timeout=timeout, metadata=metadata)
+            answer: Response = answered(self._servers, url, result, call, metadata)
             return answer
 
     async def stream(
@@ -245,7 +246,7 @@ class Cancellable(Blocking):
             answers = list(self._call)
             if not answers:
                 raise error_of("the server ended the call without an answer", reason="UNAVAILABLE", code="unavailable")
-            answer: Response = answered(self._servers, url, answers[0])
+            answer: Response = answered(self._servers, url, answers[0], self._call, metadata)
             return answer
 
     def _begun(self, call: Any) -> None:
@@ -312,16 +313,19 @@ def iterate(items: AsyncIterator[T]) -> Iterator[T]:
             run(close())
 
 
-def answered(servers: Servers, url: str, answer: Any) -> Any:
-    """An answer, unless it says that another server leads: then the next try goes there."""
+def answered(servers: Servers, url: str, answer: Any, call: Any, sent: Metadata) -> Any:
+    """Returns the response of a call, and follows the leader that it names. Raises if it rejects a frame."""
     servers.answered_at = time.monotonic()
     if isinstance(answer, LifecycleStreamResponse) and answer.error == "NOT_LEADER":
         error = error_of("the server does not lead", reason="NOT_LEADER", code="unavailable")
         if answer.leader_addr:
-            servers.follow(url, answer.leader_addr)
+            servers.redirect_frames(url, answer.leader_addr, sent)
         else:
             servers.failed(url, error)
         raise error
+    for name, value in call.initial_metadata() or ():
+        if name == "corvo-leader":
+            servers.follow_in_background(url, value, sent)
     return answer
 
 
