@@ -11,11 +11,12 @@ import { ensureBuilt, main, root, run, step, whole } from "./lib.mjs";
  */
 const parts = {
   faults: {
-    about: "three real nodes under load, whose processes, networks, disks, clocks and power fail",
+    about:
+      "three real nodes with one shard and then with four, whose processes, networks, disks, clocks and power fail",
     files: /^conformance\/test\/cluster\/faults\./,
   },
   shards: {
-    about: "several shards, simulated and on real nodes",
+    about: "the server with several shards",
     files: /shard/,
   },
   simulation: {
@@ -37,7 +38,7 @@ const parts = {
     script: ["tools/conformance-connect.mjs"],
   },
   sdks: {
-    about: "every case with every SDK, and the SDKs on failing nodes and networks",
+    about: "every case with every SDK on one shard and on four, and the SDKs on failing nodes and networks",
     files: /^(conformance\/)?sdks\//,
   },
   api: {

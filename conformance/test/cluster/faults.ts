@@ -14,7 +14,7 @@ import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clusterFileName, readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import { type MachineFault, machineFaults, strikeMachine } from "./machine-faults.js";
-import { type ClusterNode, leaderOf, until } from "./nodes.js";
+import { type ClusterNode, leadersOfShards, until } from "./nodes.js";
 import type { Pace } from "./pace.js";
 
 /** What happens to a cluster under load. `rolledBack` loses acknowledged jobs: it shows that the checks notice. */
@@ -36,18 +36,34 @@ interface Added {
 export const dataDirOf = (node: ClusterNode): string =>
   join(node.folder, String(/--data-dir (\S+)/.exec(node.command)?.[1]));
 
+/** The node that a fault strikes. */
+export interface Target {
+  node: ClusterNode;
+  /** The shards that it leads. */
+  shards: number[];
+}
+
+/** Half of the targets are the leader of a random shard, and the others are a random node. */
+export async function chooseTarget(nodes: readonly ClusterNode[], random: () => number): Promise<Target> {
+  const [byRole, which] = [random(), random()];
+  const leaders = await leadersOfShards(nodes);
+  const candidates = byRole < 0.5 ? leaders : nodes;
+  const node = candidates[Math.floor(which * candidates.length)];
+  return { node, shards: leaders.flatMap((leader, shard) => (leader === node ? [shard] : [])) };
+}
+
 /** Applies the fault and starts what it stopped. Resolves with a description. */
 export async function strike(
   fault: Fault,
+  { node, shards }: Target,
   nodes: readonly ClusterNode[],
   random: () => number,
   history: Added,
   pace: Pace,
 ): Promise<string> {
-  const [byRole, which, first, second, third] = Array.from({ length: 5 }, random);
-  // Every second time it is a leader.
-  const node = byRole < 0.5 ? await leaderOfSome(nodes, which) : nodes[Math.floor(which * nodes.length)];
-  const name = `node ${nodes.indexOf(node) + 1}`;
+  const [first, second, third] = Array.from({ length: 3 }, random);
+  const role = shards.length === 0 ? "a follower" : `the leader of shard ${shards.join(" and ")}`;
+  const name = `node ${nodes.indexOf(node) + 1} (${role})`;
   // A full disk needs writes that use up the reserves. Some stalled nodes shall fall behind as far as possible.
   if (fault !== "diskFull" && (fault !== "stalled" || third >= 0.25)) pace.slowSoon();
   switch (fault) {
@@ -100,14 +116,6 @@ async function startedAfterReserve(node: ClusterNode): Promise<boolean> {
   await node.process.exit;
   await node.start();
   return true;
-}
-
-/** The leader or, with several shards, that of one of them. `which`: from 0 to 1. */
-async function leaderOfSome(nodes: readonly ClusterNode[], which: number): Promise<ClusterNode> {
-  const first = await leaderOf(nodes);
-  const { groups = [] } = (await first.status()) ?? {};
-  const name = groups[Math.floor(which * groups.length)]?.leader_id;
-  return nodes.find(({ command }) => command.includes(`--node-id ${name} `)) ?? first;
 }
 
 /** A later power cut must not undo what the test did to the files. */

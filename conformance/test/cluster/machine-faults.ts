@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Machine } from "./machines.js";
-import type { ClusterNode } from "./nodes.js";
+import { type ClusterNode, shardsIn } from "./nodes.js";
 
 /** What happens to a machine and its network. Clients still reach all nodes. */
 export const machineFaults = [
@@ -44,9 +44,10 @@ export async function strikeMachine(
       }
       return "eight times";
     case "closed": {
-      const port = String(/--raft-bind :(\d+)/.exec(node.command)?.[1]);
+      const port = Number(/--raft-bind :(\d+)/.exec(node.command)?.[1]);
+      const ports = `${port}-${port + shardsIn([node.command]) - 1}`;
       return await during(lasting, rest, () => {
-        for (const other of rest) other.cannotConnect(machine, port);
+        for (const other of rest) other.cannotConnect(machine, ports);
       });
     }
     case "diskFull":

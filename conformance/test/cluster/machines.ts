@@ -29,9 +29,9 @@ export class Machine {
   losePackets(to: Machine): void {
     ip("-n", this.name, "neigh", "replace", to.host, "lladdr", nobodysAddress, "dev", "eth0", "nud", "permanent");
   }
-  /** As with a firewall, this machine cannot open connections to that port. The other one still can. */
-  cannotConnect(to: Machine, port: string): void {
-    ip("-n", this.name, "rule", "add", "to", to.host, "ipproto", "tcp", "dport", port, "type", "blackhole");
+  /** As with a firewall, this machine cannot open connections to that range of ports. The other one still can. */
+  cannotConnect(to: Machine, ports: string): void {
+    ip("-n", this.name, "rule", "add", "to", to.host, "ipproto", "tcp", "dport", ports, "type", "blackhole");
   }
   /** The network of this machine works again. */
   heal(): void {

@@ -80,7 +80,7 @@ export class ClusterNode {
   }
 }
 
-const shardsIn = ([command]: readonly string[]): number => Number(/--raft-shards (\d+)/.exec(command)?.[1] ?? 1);
+export const shardsIn = ([command]: readonly string[]): number => Number(/--raft-shards (\d+)/.exec(command)?.[1] ?? 1);
 
 /** Nodes for these commands, in a new folder. Ports are replaced by free ones, everywhere the same. */
 export async function nodesOf(commands: readonly string[]): Promise<ClusterNode[]> {
@@ -125,6 +125,17 @@ export function leaderOf(nodes: readonly ClusterNode[], pauseMs?: number): Promi
     const all = await Promise.all(nodes.map(async (node) => ({ node, status: await node.status() })));
     return all.find(({ status }) => status?.state === "Leader" && /healthy|degraded/.test(status.status))?.node;
   }, pauseMs);
+}
+
+/** Resolves with the leader of each shard, in the order of the shards, when all of them have one. */
+export function leadersOfShards(nodes: readonly ClusterNode[]): Promise<ClusterNode[]> {
+  return until(async () => {
+    const status = await (await leaderOf(nodes)).status();
+    const leaders = (status?.groups ?? [status]).map((log) =>
+      nodes.find(({ command }) => command.includes(`--node-id ${log?.leader_id} `)),
+    );
+    return leaders.every((leader) => leader !== undefined) && leaders;
+  });
 }
 
 /** Resolves with the status of each when all have applied the same entries. Rejects if their states differ. */

@@ -6,16 +6,17 @@ import {
   type ClusterNode,
   documented,
   documentedWithoutSearch,
-  leaderOf,
+  leadersOfShards,
   nodesOf,
   nodesOnMachines,
+  type Status,
   until,
   voting,
 } from "./nodes.js";
 
 /** Small, so that the log often starts new segments and snapshots. */
 const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
-export const healMsMax = 60_000;
+const healMsMax = 60_000;
 /** Between two questions whether the cluster has healed. */
 const askMs = 400;
 /** Some faults start nodes several times, which takes long on a busy machine. */
@@ -55,7 +56,10 @@ export async function inTime<T>(
   }
 }
 
-/** All vote and have what the leader had. No operator helps them. */
+const appliedIndex = (status: Status | undefined, shard: number): number =>
+  Number((status?.groups?.[shard] ?? status)?.applied_index);
+
+/** Resolves when all nodes vote and have what the leader of each shard had. No operator helps them. */
 export async function healed(nodes: readonly ClusterNode[]): Promise<void> {
   const over = new AbortController();
   const ended = until(async () => {
@@ -63,10 +67,11 @@ export async function healed(nodes: readonly ClusterNode[]): Promise<void> {
     return over.signal.aborted;
   });
   const whole = voting(nodes, askMs).then(async () => {
-    const reached = Number((await (await leaderOf(nodes)).status())?.applied_index);
+    const leaders = await leadersOfShards(nodes);
+    const reached = await Promise.all(leaders.map(async (leader, shard) => appliedIndex(await leader.status(), shard)));
     await until(async () => {
       const all = await Promise.all(nodes.map((node) => node.status()));
-      return all.every((one) => Number(one?.applied_index) >= reached);
+      return all.every((status) => reached.every((index, shard) => appliedIndex(status, shard) >= index));
     }, askMs);
   });
   await Promise.race([whole, ended]);

@@ -12,9 +12,9 @@ interface Seen {
 }
 
 /**
- * Everything that the clients of one data directory observed, over all crashes. Invariants: J1 no acknowledged job is
+ * Everything that the clients of one namespace observed, over all crashes. Invariants: J1 no acknowledged job is
  * lost, J2 there are no unknown jobs or changed payloads, J3 there is one job per request ID, J4 a completed job never
- * comes back, J5 fences rise.
+ * comes back, J5 fences rise, J6 no job appears in another namespace.
  */
 export class History {
   readonly jobs = new Map<string, Seen>();
@@ -27,11 +27,11 @@ export class History {
   readonly open = new Set<string>();
   private waiting: (() => void)[] = [];
 
-  constructor(readonly queues: readonly string[] = ["kill.q"]) {}
+  constructor(readonly namespace = "default") {}
 
-  /** The queue of job `n`. */
-  queueOf(n: number): string {
-    return this.queues[n % this.queues.length];
+  /** The server has shown this job to a client of the namespace. Each payload names the namespace that added it. */
+  shown(id: string, { namespace }: { namespace: string }): void {
+    if (namespace !== this.namespace) this.faults.push(`J6: ${id} of ${namespace} appeared in ${this.namespace}`);
   }
 
   /** The job `n` of this request has this ID. */

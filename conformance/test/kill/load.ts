@@ -1,6 +1,15 @@
 import { type CorvoClient, CorvoError, type FetchedJob } from "@corvo/sdk";
 import type { History } from "./history.js";
 
+/** Every namespace uses the same queue name and the same request IDs, so only the server keeps their jobs apart. */
+export const queue = "kill.q";
+
+interface Payload {
+  n: number;
+  requestId: string;
+  namespace: string;
+}
+
 /**
  * Clients that enqueue, fetch and acknowledge until their server has exited or `until` resolves. Everything they
  * observe is recorded in the history. With `cluster`, a call without an answer does not mean that the server has exited:
@@ -52,15 +61,15 @@ async function add(
   requestId: string,
   numbers: readonly number[],
 ): Promise<void> {
-  const payload = (n: number): object => ({ n, requestId });
+  const payload = (n: number): Payload => ({ n, requestId, namespace: history.namespace });
   if (requestId.startsWith(batchPrefix)) {
     const added = await client.enqueueMany(
-      numbers.map((n) => ({ job: history.queueOf(n), payload: payload(n), options: patient })),
+      numbers.map((n) => ({ job: queue, payload: payload(n), options: patient })),
       { requestId },
     );
     for (const [i, n] of numbers.entries()) history.enqueued(requestId, n, added[i].id);
   } else {
-    const { id } = await client.enqueue(history.queueOf(numbers[0]), payload(numbers[0]), { requestId, ...patient });
+    const { id } = await client.enqueue(queue, payload(numbers[0]), { requestId, ...patient });
     history.enqueued(requestId, numbers[0], id);
   }
   history.answered(requestId);
@@ -94,10 +103,11 @@ async function addMany(client: CorvoClient, history: History, count: number): Pr
 export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<number> {
   const sentMs = performance.now();
   const count = 1 + Math.floor(random() * 20);
-  const jobs = await client.fetch(history.queues, { count, leaseSeconds: 1, workerId: "w" });
+  const jobs = await client.fetch([queue], { count, leaseSeconds: 1, workerId: "w" });
   for (const job of jobs) {
-    const { n, requestId } = job.payload as { n: number; requestId: string };
-    history.fetched(job.id, n, job.fence, requestId, sentMs);
+    const payload = job.payload as Payload;
+    history.shown(job.id, payload);
+    history.fetched(job.id, payload.n, job.fence, payload.requestId, sentMs);
   }
   const kept = jobs.filter(() => random() >= 0.2); // the others are abandoned until their leases end
   const acks = await Promise.allSettled(kept.map((job) => complete(client, history, job)));
@@ -143,7 +153,16 @@ export async function examine(client: CorvoClient, history: History): Promise<vo
     }
   }
   for (const id of ids) if (!found.has(id)) history.faults.push(`J1: ${id} (job ${history.jobs.get(id)?.n}) is lost`);
-  const counted = (await client.queues()).filter(({ name }) => history.queues.includes(name));
+  const counted = (await client.queues()).filter(({ name }) => name === queue);
   const held = counted.reduce((sum, { enqueued }) => sum + Number(enqueued), 0);
   if (held !== ids.length) history.faults.push(`J2: the queues hold ${held} jobs, ${ids.length} were added`);
+}
+
+/** Checks that the client of one namespace can read none of the jobs that other namespaces have added. */
+export async function examineIsolation(client: CorvoClient, history: History, all: readonly History[]): Promise<void> {
+  const ids = all.flatMap((other) => (other === history ? [] : [...other.jobs.keys()]));
+  for (let at = 0; at < ids.length; at += 1000)
+    for (const job of await client.jobs(ids.slice(at, at + 1000))) history.shown(job.id, JSON.parse(job.payloadJson));
+  for (const { name } of await client.queues())
+    if (name !== queue) history.faults.push(`J6: the queue ${name} appeared in ${history.namespace}`);
 }
