@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { adminKey, DevCluster, DevServer } from "./dev-servers.js";
+import { adminKey, DevCluster, DevServer, runnerKey } from "./dev-servers.js";
 import type { Weather } from "./proxy.js";
 
 const dayMs = 86_400_000;
@@ -7,17 +7,28 @@ const dayMs = 86_400_000;
 /** The servers of a run, with a virtual clock and authentication, behind a network that can fail. */
 export class Bed {
   private readonly cluster: DevCluster | undefined;
+  /** The namespace in which the cases run. Undefined means `default`. */
+  private readonly namespace: string | undefined;
+  /** The shard of that namespace. */
+  private readonly shard: number;
   private nowMs = 0;
 
   private constructor(private readonly servers: readonly DevServer[]) {
     if (servers.length > 1) this.cluster = new DevCluster(servers);
+    this.shard = servers[0].shards - 1;
+    if (this.shard > 0) this.namespace = "conformance";
   }
 
-  /** Starts a single server, or a cluster if `nodes` is more than 1. */
-  static async start(nodes: number): Promise<Bed> {
-    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create())));
+  /**
+   * Starts a single server, or a cluster if `nodes` is more than 1. With one shard, the cases run in the namespace
+   * `default`. With several, they run in another namespace, which is stored in the last shard.
+   */
+  static async start({ nodes, shards }: { nodes: number; shards: number }): Promise<Bed> {
+    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create(shards))));
     try {
       await (bed.cluster ?? bed.servers[0]).start();
+      await bed.setKey({ name: "runner", key: runnerKey, role: "admin", namespace: "default" });
+      if (bed.namespace) await bed.createNamespace();
       await bed.setKey({ name: "admin", key: adminKey, role: "admin" });
       await bed.advance(0, false);
       // A node's clock begins at the real time of its start. It must not be ahead of the log when that node leads.
@@ -27,6 +38,12 @@ export class Bed {
       throw thrown;
     }
     return bed;
+  }
+
+  private async createNamespace(): Promise<void> {
+    const response = await this.running.call("POST", "namespaces", { name: this.namespace, shard: this.shard });
+    const said = await response.text();
+    if (JSON.parse(said).shard !== this.shard) throw new Error(`the namespace is not in shard ${this.shard}: ${said}`);
   }
 
   get isCluster(): boolean {
@@ -51,10 +68,11 @@ export class Bed {
     return this.servers.reduce((sum, { net }) => sum + net.duplicates, 0);
   }
 
-  /** Its node stays away until `clean`. */
-  async killLeader(): Promise<void> {
-    if (!this.cluster) throw new Error("a single node has no leader to lose");
-    await this.cluster.killLeader();
+  /** Returns the node that leads the shard of the cases' namespace, and one that does not. */
+  async roles(): Promise<{ leader: DevServer; follower: DevServer }> {
+    if (!this.cluster) throw new Error("a single node has no followers");
+    const leader = await this.cluster.leaderOf(this.shard);
+    return { leader, follower: this.servers[leader === this.servers[0] ? 1 : 0] };
   }
 
   /** Moves the clock, and returns the server's time in Unix milliseconds. */
@@ -80,8 +98,9 @@ export class Bed {
     role: string;
     enabled?: boolean;
     expires_at?: string;
+    namespace?: string;
   }): Promise<void> {
-    const response = await this.call("POST", "auth/keys", key);
+    const response = await this.running.call("POST", "auth/keys", { namespace: this.namespace, ...key });
     const said = await response.text();
     if (!response.ok) throw new Error(`the key is refused: ${said}`);
     for (const server of this.servers)
@@ -100,9 +119,9 @@ export class Bed {
     return queues.find(({ name }) => name === queue)?.pending ?? 0;
   }
 
-  /** How many fetches wait for jobs. */
-  async waitingFetches(): Promise<number> {
-    const counts = await Promise.all(this.servers.filter(({ runs }) => runs).map((one) => one.waitingFetches()));
+  /** Returns the sum of a metric over all nodes that run. */
+  async metric(name: string): Promise<number> {
+    const counts = await Promise.all(this.servers.filter(({ runs }) => runs).map((one) => one.metric(name)));
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
@@ -119,7 +138,12 @@ export class Bed {
     this.cluster?.remove();
   }
 
-  private call(...request: Parameters<DevServer["call"]>): Promise<Response> {
-    return (this.servers.find(({ runs }) => runs) ?? this.servers[0]).call(...request);
+  private get running(): DevServer {
+    return this.servers.find(({ runs }) => runs) ?? this.servers[0];
+  }
+
+  /** Sends a request in the namespace of the cases. */
+  private call(method: string, path: string, body?: unknown): Promise<Response> {
+    return this.running.call(method, path, body, this.namespace);
   }
 }

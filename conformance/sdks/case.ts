@@ -47,6 +47,10 @@ export function hasStep({ steps }: Case, verb: string): boolean {
   return steps.some((step) => step.verb === verb);
 }
 
+export function needsCluster(one: Case): boolean {
+  return hasStep(one, "killLeader") || hasStep(one, "follower");
+}
+
 function casesOf(file: string, written: readonly Written[]): Case[] {
   return written.flatMap(({ name, each = [{}], steps }) =>
     each.map((given) => ({

@@ -1,24 +1,34 @@
-// Plays the cases on three nodes. A proof plays all of them with every driver. `npm test` plays those that kill the
-// leader: each of them with the TypeScript SDK (of those that differ only in a verb, the one for `ack`), and
-// the worker's with the other SDKs.
-import { afterAll, beforeAll, expect, test } from "vitest";
+// Plays the cases on three nodes. A proof plays all of them with every driver, on one shard and on four. `npm test` uses
+// one shard and a sample of the cases that need a cluster.
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
-import { hasStep, readCases } from "./case.js";
+import { type Case, hasStep, readCases } from "./case.js";
 import { driverNames, playCases, sdkNames } from "./suite.js";
 
-let bed: Bed;
-beforeAll(async () => {
-  bed = await Bed.start(3);
-});
-afterAll(() => bed?.close());
-
 const cases = readCases();
-const killing = cases.filter((one) => hasStep(one, "killLeader") && (one.given.verb ?? "ack") === "ack");
 
-test.each(scaled(sdkNames(), driverNames()))("%s passes its cases on three nodes", async (driver) => {
-  const sample = killing.filter((one) => driver === "typescript" || hasStep(one, "work"));
-  const { passed, wrong } = await playCases(bed, driver, scaled(sample, cases));
-  expect(wrong).toEqual([]);
-  expect(passed).toBeGreaterThan(0);
+/**
+ * The TypeScript SDK plays each case that kills the leader (of those that differ only in a verb, the one for `ack`), and
+ * the other SDKs play the worker's. All of them follow a leader, and avoid a URL that leads to another server.
+ */
+function isSampled(one: Case, driver: string): boolean {
+  const { verb = "ack", url = "another server" } = one.given;
+  if (hasStep(one, "follower")) return url === "another server";
+  return hasStep(one, "killLeader") && verb === "ack" && (driver === "typescript" || hasStep(one, "work"));
+}
+
+describe.each(scaled([1], [1, 4]))("shards: %i", (shards) => {
+  let bed: Bed;
+  beforeAll(async () => {
+    bed = await Bed.start({ nodes: 3, shards });
+  });
+  afterAll(() => bed?.close());
+
+  test.each(scaled(sdkNames(), driverNames()))("%s passes its cases on three nodes", async (driver) => {
+    const sample = cases.filter((one) => isSampled(one, driver));
+    const { passed, wrong } = await playCases(bed, driver, scaled(sample, cases));
+    expect(wrong).toEqual([]);
+    expect(passed).toBeGreaterThan(0);
+  });
 });

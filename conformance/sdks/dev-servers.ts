@@ -9,8 +9,10 @@ import { corvo } from "../../server/test/process.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { FaultyProxy } from "./proxy.js";
 
-/** Of the runner, and of each client for which a case names no other. */
+/** The key of each client for which a case names no other. It is an admin of the namespace in which the cases run. */
 export const adminKey = "conformance-admin";
+/** The runner's own key. It is an admin of the whole server. */
+export const runnerKey = "conformance-runner";
 
 /** `corvo dev` with a virtual clock, in a process of its own, behind a network that can fail. */
 export class DevServer {
@@ -20,11 +22,11 @@ export class DevServer {
   /** Of its next start. */
   flags = ["--bind", "127.0.0.1:0"];
 
-  private constructor() {}
+  private constructor(readonly shards: number) {}
 
   /** Returns a server whose proxy listens, but whose process has not been started. */
-  static async create(): Promise<DevServer> {
-    const server = new DevServer();
+  static async create(shards: number): Promise<DevServer> {
+    const server = new DevServer(shards);
     server.net = await FaultyProxy.listen(() => server.port);
     return server;
   }
@@ -34,7 +36,7 @@ export class DevServer {
   }
 
   async start(): Promise<void> {
-    const args = [corvo, "dev", "--virtual-clock", "-o", "json", ...this.flags];
+    const args = [corvo, "dev", "--virtual-clock", "-o", "json", "--raft-shards", String(this.shards), ...this.flags];
     const env = { ...process.env, ...smallFilesEnv };
     const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
     this.child = child;
@@ -46,18 +48,24 @@ export class DevServer {
   }
 
   /** A request that does not go over the failing network. */
-  call(method: string, path: string, body?: unknown): Promise<Response> {
+  call(method: string, path: string, body?: unknown, namespace?: string): Promise<Response> {
     return fetch(`http://127.0.0.1:${this.port}/api/v1/${path}`, {
       method,
-      headers: { "content-type": "application/json", "x-api-key": adminKey },
+      headers: {
+        "content-type": "application/json",
+        "x-api-key": runnerKey,
+        ...(namespace && { "x-corvo-namespace": namespace }),
+      },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   }
 
-  /** How many fetches wait for jobs here. */
-  async waitingFetches(): Promise<number> {
+  /** Returns the sum of a metric over all its labels. */
+  async metric(name: string): Promise<number> {
     const metrics = await (await this.call("GET", "metrics")).text();
-    return Number(/^corvo_fetch_waiters (\d+)$/m.exec(metrics)?.[1]);
+    if (!metrics.includes(`# TYPE ${name} `)) throw new Error(`the server has no metric ${name}`);
+    const samples = [...metrics.matchAll(new RegExp(`^${name}(?:{.*})? (\\d+)$`, "gm"))];
+    return samples.reduce((sum, [, value]) => sum + Number(value), 0);
   }
 
   async stop(signal: NodeJS.Signals): Promise<void> {
@@ -72,6 +80,9 @@ export class DevServer {
 
 interface Status {
   state: string;
+  leader_id: string;
+  /** It is present only with several shards. */
+  groups?: { leader_id: string }[];
   nodes?: { voter: boolean; reachable: boolean }[];
 }
 
@@ -88,7 +99,7 @@ export class DevCluster {
       founder ||= bind;
       server.flags = [
         ...["--node-id", `node-${i + 1}`, "--data-dir", join(this.folder, `node-${i + 1}`)],
-        ...["--bind", bind, "--raft-bind", `127.0.0.1:${await freePort()}`, "--advertise", server.net.url],
+        ...["--bind", bind, "--raft-bind", `127.0.0.1:${await freePort(server.shards)}`, "--advertise", server.net.url],
         ...(i === 0 ? [] : ["--bootstrap=false", "--join", `http://${founder}`]),
       ];
     }
@@ -99,25 +110,35 @@ export class DevCluster {
   /** Starts the nodes that do not run, and waits until all vote. */
   async heal(): Promise<void> {
     await Promise.all(this.servers.filter(({ runs }) => !runs).map((server) => server.start()));
-    await this.leader(
+    await this.leaders(
       ({ nodes = [] }) => nodes.filter(({ voter, reachable }) => voter && reachable).length === this.servers.length,
     );
   }
 
-  async killLeader(): Promise<void> {
-    await (await this.leader(() => true)).stop("SIGKILL");
+  /** Returns the leader of a shard, once the leaders are spread evenly and therefore stay where they are. */
+  async leaderOf(shard: number): Promise<DevServer> {
+    const leaders = await this.leaders((_, all) => {
+      const counts = this.servers.map((server) => all.filter((leader) => leader === server).length);
+      return Math.max(...counts) - Math.min(...counts) <= 1;
+    });
+    return leaders[shard];
   }
 
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  private async leader(fits: (status: Status) => boolean): Promise<DevServer> {
+  /** Waits until each shard has a leader and the status of shard 0's leader fits. Returns the leaders by shard. */
+  private async leaders(fits: (status: Status, leaders: DevServer[]) => boolean): Promise<DevServer[]> {
     for (const untilMs = performance.now() + 120_000; performance.now() < untilMs; await sleep(20))
       for (const server of this.servers.filter(({ runs }) => runs)) {
         const status = (await (await server.call("GET", "cluster/status")).json()) as Status;
-        if (status.state === "Leader" && fits(status)) return server;
+        const leaders = (status.groups ?? [status]).map(({ leader_id }) =>
+          this.servers.find(({ flags }) => flags.includes(leader_id)),
+        );
+        if (status.state === "Leader" && leaders.every((one) => one !== undefined) && fits(status, leaders))
+          return leaders;
       }
-    throw new Error("the cluster has no leader, or not all of its nodes vote");
+    throw new Error("a shard has no leader, the leaders are not spread evenly, or not all nodes vote");
   }
 }

@@ -15,6 +15,7 @@ export async function main(argv: readonly string[]): Promise<number> {
       text: { type: "string", short: "t" },
       verbose: { type: "boolean", short: "v" },
       cluster: { type: "boolean" },
+      shards: { type: "string", default: "1" },
       json: { type: "string" },
       plant: { type: "string" },
     },
@@ -31,7 +32,7 @@ export async function main(argv: readonly string[]): Promise<number> {
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
   };
   const report: Outcome[] = [];
-  const bed = await Bed.start(values.cluster ? 3 : 1);
+  const bed = await Bed.start({ nodes: values.cluster ? 3 : 1, shards: Number(values.shards) });
   try {
     for (const driver of drivers)
       report.push(

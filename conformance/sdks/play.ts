@@ -8,6 +8,7 @@ import type { Bed } from "./bed.js";
 import type { Case, Step } from "./case.js";
 import { adminKey } from "./dev-servers.js";
 import type { Answer, Driver, Failure } from "./driver.js";
+import { OtherServer } from "./other-server.js";
 import { difference, filled, type Scope } from "./values.js";
 
 type Args = Record<string, unknown>;
@@ -40,7 +41,7 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   /** Waits until a queue has a pending job. The driver is not asked. */
   stored: ({ bed }, { queue }) => until("no job is stored", async () => (await bed.pending(String(queue))) > 0),
   /** Waits until the server has noticed the end of all fetches. */
-  noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.waitingFetches()) === 0),
+  noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.metric("corvo_fetch_waiters")) === 0),
   /** Ends what `block` has begun. */
   unblock: async (player) => player.unblock(),
   /** What the network does from now on; see `proxy.ts`. */
@@ -49,8 +50,25 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   async duplicated({ bed, duplicatesBefore }) {
     if (bed.duplicates === duplicatesBefore) throw new Error("no answer has come twice");
   },
-  /** Kills the leader's process. A single node does not play such cases. */
-  killLeader: ({ bed }) => bed.killLeader(),
+  /** Kills the leader of the cases' namespace. It stays away until the case is over. */
+  killLeader: async ({ bed }) => (await bed.roles()).leader.stop("SIGKILL"),
+  /** Returns the `url` of a node that does not lead the cases' namespace. */
+  follower: async ({ bed }) => ({ url: (await bed.roles()).follower.net.url }),
+  /** Makes the leader's URL one that `refuses` connections, `hangs`, or leads to `another server`. */
+  async leaderUrl(player, { value }) {
+    const { net } = (await player.bed.roles()).leader;
+    if (value !== "another server") return net.set(value === "hangs" ? { halfOpen: true } : { down: true });
+    player.otherServer = new OtherServer();
+    net.set({ divertTo: await player.otherServer.listen() });
+  },
+  /** Returns the methods that the other server has `received`. */
+  otherServer: async ({ otherServer }) => ({ received: [...(otherServer?.received ?? [])] }),
+  /** `{ verb, … }`: makes a call that must succeed, and returns whether a node has `forwarded` it. */
+  async route(player, { verb, ...args }) {
+    const before = await player.bed.metric("corvo_forwarded_calls_total");
+    await player.must(String(verb), args);
+    return { forwarded: (await player.bed.metric("corvo_forwarded_calls_total")) > before };
+  },
   /** `{ role, is }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`. */
   async key({ bed }, { role, is = "valid" }) {
     if (is === "missing") return null;
@@ -112,6 +130,7 @@ class Player {
   /** Paths of what does not end with its queue. */
   readonly made = new Set<string>();
   readonly duplicatesBefore: number;
+  otherServer: OtherServer | undefined;
   private begun: Promise<Answer> | undefined;
   /** A handler blocks as long as this file exists: a blocked driver reads no requests. */
   private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
@@ -198,7 +217,7 @@ class Player {
     return { ...made, ...job };
   }
 
-  private async must(verb: string, args: Args): Promise<Made> {
+  async must(verb: string, args: Args): Promise<Made> {
     const answer = await this.driver.request(verb, args);
     if ("error" in answer) throw new Error(`${verb} was refused: ${JSON.stringify(answer.error)}`);
     return (answer.result ?? {}) as Made;
@@ -211,6 +230,7 @@ class Player {
   /** Stops the workers of the case. */
   async end(): Promise<void> {
     this.unblock();
+    this.otherServer?.close();
     for (const worker of this.workers) {
       await this.driver.request("stop", { worker });
       await this.driver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});

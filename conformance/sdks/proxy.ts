@@ -20,6 +20,8 @@ export interface Weather {
   down?: boolean;
   /** Bytes of answers a second, as for a reader that is slow. */
   bytesPerSecond?: number;
+  /** Connections reach this port instead of the server. */
+  divertTo?: number;
 }
 
 interface Pair {
@@ -67,10 +69,11 @@ export class FaultyProxy {
     clearTimeout(this.clearing);
     if (weather.forMs !== undefined) this.clearing = setTimeout(() => this.set({}), weather.forMs);
     const wasDeaf = this.weather.halfOpen === true;
+    const isRerouted = this.weather.divertTo !== weather.divertTo;
     this.weather = weather;
     for (const pair of [...this.pairs]) {
       pair.up = pair.down = 0;
-      if (weather.down || wasDeaf) this.cut(pair);
+      if (weather.down || wasDeaf || isRerouted) this.cut(pair);
     }
   }
 
@@ -82,7 +85,8 @@ export class FaultyProxy {
 
   private join(near: Socket): void {
     if (this.weather.down) return void near.destroy();
-    const pair: Pair = { near, far: dial({ port: this.target(), host: "127.0.0.1" }), up: 0, down: 0 };
+    const port = this.weather.divertTo ?? this.target();
+    const pair: Pair = { near, far: dial({ port, host: "127.0.0.1" }), up: 0, down: 0 };
     this.pairs.add(pair);
     for (const socket of [near, pair.far]) {
       socket.setNoDelay(true);

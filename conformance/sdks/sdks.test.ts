@@ -1,5 +1,6 @@
-// Plays the cases on a single server. A proof plays all of them with every driver. `npm test` plays all of them with the
-// TypeScript SDK on Node 20, and a fixed sample with each other driver.
+// Plays the cases on a single server. A proof plays all of them with every driver, both in `default` on one shard and in
+// another namespace on four shards. `npm test` plays all of them with the TypeScript SDK on Node 20 and four shards, and
+// a fixed sample with each other driver on one shard.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { proving } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
@@ -31,14 +32,17 @@ test("there are cases for what clients rely on, each with a name of its own", ()
 
 // Some cases wait in real time, so three groups of drivers run side by side. Each needs its own server, because cases
 // move its clock and break its network.
-describe.concurrent.each([
-  { group: "TypeScript on Node 20", drivers: [node20Driver] },
-  { group: "Go and the protocols", drivers: ["go", ...protocols] },
-  { group: "the other SDKs", drivers: sdkNames().filter((sdk) => sdk !== "go") },
-])("$group", ({ drivers }) => {
+const groups = [
+  { group: "TypeScript on Node 20", drivers: [node20Driver], shards: 4 },
+  { group: "Go and the protocols", drivers: ["go", ...protocols], shards: 1 },
+  { group: "the other SDKs", drivers: sdkNames().filter((sdk) => sdk !== "go"), shards: 1 },
+];
+const setups = proving ? [1, 4].flatMap((shards) => groups.map((group) => ({ ...group, shards }))) : groups;
+
+describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }) => {
   let bed: Bed;
   beforeAll(async () => {
-    bed = await Bed.start(1);
+    bed = await Bed.start({ nodes: 1, shards });
   });
   afterAll(() => bed?.close());
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import type { Bed } from "./bed.js";
-import { type Case, hasStep } from "./case.js";
+import { type Case, needsCluster } from "./case.js";
 import { adminKey } from "./dev-servers.js";
 import { type Driver, type DriverEvent, type Prepared, ProcessDriver } from "./driver.js";
 import { type Patch, type Plant, removePatch, writePatch } from "./plants.js";
@@ -66,7 +66,7 @@ export async function playCases(
   try {
     driver = name in lines ? new RawDriver(name) : await startDriver(name, { log, patch });
     await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
-    const possible = cases.filter((one) => bed.isCluster || !hasStep(one, "killLeader"));
+    const possible = cases.filter((one) => bed.isCluster || !needsCluster(one));
     return await playAll(possible, driver, bed, log, onWrong);
   } finally {
     await driver?.close();
@@ -127,5 +127,5 @@ function canPlay({ verbs }: Driver, { steps, given }: Case): boolean {
   });
 }
 
-/** A single call does not ride over a bad network. */
-const needsSdk = new Set(["event", "net", "killLeader", "begin"]);
+/** A single call neither survives a bad network nor follows a leader. */
+const needsSdk = new Set(["event", "net", "killLeader", "follower", "begin"]);

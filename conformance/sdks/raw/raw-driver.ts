@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { adminKey } from "../dev-servers.js";
+import { runnerKey } from "../dev-servers.js";
 import type { Answer, Driver, DriverEvent } from "../driver.js";
 import { type Args, rawVerbs } from "./requests.js";
 import { type Line, lines } from "./transports.js";
@@ -50,7 +50,7 @@ export class RawDriver implements Driver {
   }
 
   private async hasWaiters(): Promise<boolean> {
-    const headers = { "x-api-key": adminKey };
+    const headers = { "x-api-key": runnerKey };
     const metrics = await Promise.all(
       this.urls.map(async (url) => (await fetch(`${url}/api/v1/metrics`, { headers })).text()),
     );
