@@ -16,10 +16,12 @@ import {
 import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
+import { layouts } from "./tenant-layouts.js";
 
 /**
  * Calls every method with every role, from its own namespace and from others. The methods come from the protos, so new
- * ones are tested automatically. In `npm test` the protocols take turns; a proof makes each call over all of them.
+ * ones are tested automatically. In `npm test` the protocols take turns; a proof makes each call over all of them, and
+ * repeats the walk with four shards.
  */
 const password = "the password of the walk";
 const roles = ["readonly", "worker", "operator", "admin"] as const;
@@ -56,177 +58,198 @@ async function ask(
 const rest = (method: string, path: string, key: string, body?: unknown) =>
   server.rest.call(method, path.slice(1), body, { "x-api-key": key });
 
-async function stateHash(): Promise<string> {
+/** The hash covers only shard 0, so the other shards are compared by the number of commands that they have applied. */
+async function serverState(): Promise<unknown> {
   await server.idle();
-  return ((await rest("GET", "/cluster/status", password)).json as { state_hash: string }).state_hash;
+  const { state_hash, groups = [] } = (await rest("GET", "/cluster/status", password)).json;
+  return [state_hash, groups.slice(1).map(({ applied_total }: { applied_total: number }) => applied_total)];
 }
 
-beforeAll(async () => {
-  server = await serve({ "admin-password": password, "rate-limit-enabled": "false", "idle-fetch-sleep": "0s" });
-  walkedServer = targetOf(server);
-  const { capabilities } = (await rest("GET", "/auth/whoami", password)).json as { capabilities: { method: string }[] };
-  for (const one of capabilities) served.add(one.method);
-  for (const namespace of ["default", "acme", "umbrella"]) {
-    for (const role of roles) {
-      const { json } = await rest("POST", "/auth/keys", password, { name: `${role} of ${namespace}`, role, namespace });
-      keys.set(`${role}@${namespace}`, (json as { api_key: string }).api_key);
-    }
-  }
-});
-afterAll(async () => {
-  await server.stop();
-});
-
-it("without a credential, or with a wrong one, only the methods for anybody can be called", async () => {
-  for (const key of [undefined, "corvo_wrong"])
-    for (const [access, transport] of walk()) {
-      const { code } = await ask(transport, access, key);
-      expect(code === "unauthenticated", `${access.method.name} over ${transport}`).toBe(
-        access.caller !== Caller.anybody,
-      );
-    }
-});
-
-it.each(roles)("the role %s may call what the table says, and rejected calls change nothing", async (role) => {
-  const key = keys.get(`${role}@default`)!;
-  const denials = ["permission_denied", "unauthenticated"];
-  for (const [access, transport] of walk((one) => one.roles.includes(role)))
-    expect(denials, `${access.method.name} over ${transport}`).not.toContain((await ask(transport, access, key)).code);
-  const before = await stateHash();
-  for (const [access, transport] of walk((one) => !one.roles.includes(role)))
-    expect(denials, `${access.method.name} over ${transport}`).toContain((await ask(transport, access, key)).code);
-  expect(await stateHash()).toBe(before);
-});
-
-it("what concerns the whole server is closed to other namespaces", async () => {
-  const before = await stateHash();
-  for (const [access, transport] of walk((one) => one.scope === Scope.cluster)) {
-    const { code } = await ask(transport, access, keys.get("admin@acme"));
-    expect(code, `${access.method.name} over ${transport}`).toBe("permission_denied");
-  }
-  expect(await stateHash()).toBe(before);
-});
-
-describe("things of another namespace", () => {
-  const marker = "zz-secret";
-  const jobs: Record<string, string> = {};
-  const entities: string[] = [];
-
+describe.each(layouts)("$name", (layout) => {
   beforeAll(async () => {
-    const admin = keys.get("admin@acme")!;
-    const enqueue = async (queue: string, more = {}): Promise<string> => {
-      const { json } = await rest("POST", "/enqueue", admin, {
-        queue,
-        payload: { marker },
-        tags: { marker },
-        ...more,
-      });
-      return (json as { job_id: string }).job_id;
+    server = await layout.serve({
+      "admin-password": password,
+      "rate-limit-enabled": "false",
+      "idle-fetch-sleep": "0s",
+    });
+    walkedServer = targetOf(server);
+    const { capabilities } = (await rest("GET", "/auth/whoami", password)).json as {
+      capabilities: { method: string }[];
     };
-    jobs.held = await enqueue(`${marker}.held`);
-    await rest("POST", `/jobs/${jobs.held}/hold`, admin);
-    jobs.done = await enqueue(`${marker}.done`);
-    await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 600 });
-    await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
-    jobs.active = await enqueue(`${marker}.active`);
-    await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
-    jobs.pending = await enqueue(marker);
-    // Entities that may or may not belong to a namespace: created here, and requested below.
-    for (const [path, body] of [
-      ["/batch", { callback_queue: marker, callback_payload: { marker } }],
-      ["/webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false }],
-      ["/subscriptions", { url: `http://192.0.2.1/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 }],
-      ["/approval-policies", { name: marker, queue: marker }],
-      ["/schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } }],
-      ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],
-    ] as const) {
-      const { status, json } = await rest("POST", path, admin, body);
-      const { id, batch_id, schedule } = json as { id?: string; batch_id?: string; schedule?: { id?: string } };
-      const made = id ?? batch_id ?? schedule?.id;
-      if (status < 300 && made !== undefined) entities.push(made);
+    for (const one of capabilities) served.add(one.method);
+    for (const namespace of ["default", "acme", "umbrella"]) {
+      for (const role of roles) {
+        const { json } = await rest("POST", "/auth/keys", password, {
+          name: `${role} of ${namespace}`,
+          role,
+          namespace,
+        });
+        keys.set(`${role}@${namespace}`, (json as { api_key: string }).api_key);
+      }
     }
   });
-
-  const stateOf = async (): Promise<unknown> => {
-    const admin = keys.get("admin@acme")!;
-    const all = await Promise.all(Object.values(jobs).map((id) => rest("GET", `/jobs/${id}`, admin)));
-    return steady([all.map((one) => one.json), (await rest("GET", "/queues", admin)).json]);
-  };
-
-  it("are seen by their own namespace in streams, so the walks can find them there", async () => {
-    for (const [access, transport] of walk(({ method }) => method === WorkerService.method.subscribe))
-      expect((await ask(transport, access, keys.get("admin@acme"))).said).toContain(jobs.pending);
+  afterAll(async () => {
+    await server.stop();
   });
 
-  it.each(["admin@umbrella", "operator@default", ...scaled([], ["operator@umbrella", "readonly@default"])])(
-    "are not seen and not touched by %s",
-    async (who) => {
-      const before = await stateOf();
-      const prefix = who.endsWith("@default") ? "acme::" : "";
+  it("without a credential, or with a wrong one, only the methods for anybody can be called", async () => {
+    for (const key of [undefined, "corvo_wrong"])
       for (const [access, transport] of walk()) {
-        const entityFields = fieldsThatName(access.method.input, Names.entity);
-        const jobFields = fieldsThatName(access.method.input, Names.job);
-        const named = [
-          ...(jobFields ? Object.values(jobs) : [jobs.pending]).map((one) => [one, "none_1"]),
-          ...(entityFields ? entities.map((one) => [jobs.pending, one]) : []),
-        ];
-        const tryWith = async ([job, entity]: string[]): Promise<void> => {
-          const outcome = await ask(transport, access, keys.get(who), (field) => {
-            switch (namesOf(field, restExtensions)) {
-              case Names.queue:
-                return access.method.input.fields.length > 0 ? `${prefix}${marker}` : undefined;
-              case Names.job:
-                return job;
-              case Names.entity:
-                return entity;
-              case Names.namespace:
-                return undefined;
-            }
-            if (field.scalar === ScalarType.STRING && field.name === "error") return "x";
-            if (field.name === "count" || field.name === "fetch_count") return 1;
-            if (field.name === "timeout" || field.name === "lease_duration") return 1;
-            return undefined;
-          });
-          if (access.resource === "audit-logs") return;
-          // It may receive the name of its own queue and the IDs that it sent.
-          const said = outcome.said.replaceAll(job, "").replaceAll(entity, "").replaceAll(`acme::${marker}`, "");
-          if (who.endsWith("@umbrella"))
-            expect([access.method.name, said.includes(`"marker"`), said.includes("acme")]).toEqual([
+        const { code } = await ask(transport, access, key);
+        expect(code === "unauthenticated", `${access.method.name} over ${transport}`).toBe(
+          access.caller !== Caller.anybody,
+        );
+      }
+  });
+
+  it.each(roles)("the role %s may call what the table says, and rejected calls change nothing", async (role) => {
+    const namespace = layout.hasShards ? "umbrella" : "default";
+    const key = keys.get(`${role}@${namespace}`)!;
+    const mayCall = (one: Access) =>
+      one.roles.includes(role) && (namespace === "default" || one.scope !== Scope.cluster);
+    const denials = ["permission_denied", "unauthenticated"];
+    for (const [access, transport] of walk(mayCall))
+      expect(denials, `${access.method.name} over ${transport}`).not.toContain(
+        (await ask(transport, access, key)).code,
+      );
+    const before = await serverState();
+    for (const [access, transport] of walk((one) => !mayCall(one)))
+      expect(denials, `${access.method.name} over ${transport}`).toContain((await ask(transport, access, key)).code);
+    expect(await serverState()).toEqual(before);
+  });
+
+  it("what concerns the whole server is closed to other namespaces", async () => {
+    const before = await serverState();
+    for (const [access, transport] of walk((one) => one.scope === Scope.cluster)) {
+      const { code } = await ask(transport, access, keys.get("admin@acme"));
+      expect(code, `${access.method.name} over ${transport}`).toBe("permission_denied");
+    }
+    expect(await serverState()).toEqual(before);
+  });
+
+  describe("things of another namespace", () => {
+    const marker = "zz-secret";
+    const jobs: Record<string, string> = {};
+    const entities: string[] = [];
+
+    beforeAll(async () => {
+      const admin = keys.get("admin@acme")!;
+      const enqueue = async (queue: string, more = {}): Promise<string> => {
+        const { json } = await rest("POST", "/enqueue", admin, {
+          queue,
+          payload: { marker },
+          tags: { marker },
+          ...more,
+        });
+        return (json as { job_id: string }).job_id;
+      };
+      jobs.held = await enqueue(`${marker}.held`);
+      await rest("POST", `/jobs/${jobs.held}/hold`, admin);
+      jobs.done = await enqueue(`${marker}.done`);
+      await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 600 });
+      await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
+      jobs.active = await enqueue(`${marker}.active`);
+      await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
+      jobs.pending = await enqueue(marker);
+      // Entities that may or may not belong to a namespace: created here, and requested below.
+      for (const [path, body] of [
+        ["/batch", { callback_queue: marker, callback_payload: { marker } }],
+        ["/webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false }],
+        ["/subscriptions", { url: `http://192.0.2.1/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 }],
+        ["/approval-policies", { name: marker, queue: marker }],
+        ["/schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } }],
+        ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],
+      ] as const) {
+        const { status, json } = await rest("POST", path, admin, body);
+        const { id, batch_id, schedule } = json as { id?: string; batch_id?: string; schedule?: { id?: string } };
+        const made = id ?? batch_id ?? schedule?.id;
+        if (status < 300 && made !== undefined) entities.push(made);
+      }
+    });
+
+    const stateOf = async (): Promise<unknown> => {
+      const admin = keys.get("admin@acme")!;
+      const all = await Promise.all(Object.values(jobs).map((id) => rest("GET", `/jobs/${id}`, admin)));
+      return steady([all.map((one) => one.json), (await rest("GET", "/queues", admin)).json]);
+    };
+
+    it("are seen by their own namespace in streams, so the walks can find them there", async () => {
+      for (const [access, transport] of walk(({ method }) => method === WorkerService.method.subscribe))
+        expect((await ask(transport, access, keys.get("admin@acme"))).said).toContain(jobs.pending);
+    });
+
+    it.each(["admin@umbrella", "operator@default", ...scaled([], ["operator@umbrella", "readonly@default"])])(
+      "are not seen and not touched by %s",
+      async (who) => {
+        const before = await stateOf();
+        const prefix = who.endsWith("@default") ? "acme::" : "";
+        for (const [access, transport] of walk()) {
+          const entityFields = fieldsThatName(access.method.input, Names.entity);
+          const jobFields = fieldsThatName(access.method.input, Names.job);
+          const named = [
+            ...(jobFields ? Object.values(jobs) : [jobs.pending]).map((one) => [one, "none_1"]),
+            ...(entityFields ? entities.map((one) => [jobs.pending, one]) : []),
+          ];
+          const tryWith = async ([job, entity]: string[]): Promise<void> => {
+            const outcome = await ask(transport, access, keys.get(who), (field) => {
+              switch (namesOf(field, restExtensions)) {
+                case Names.queue:
+                  return access.method.input.fields.length > 0 ? `${prefix}${marker}` : undefined;
+                case Names.job:
+                  return job;
+                case Names.entity:
+                  return entity;
+                case Names.namespace:
+                  return undefined;
+              }
+              if (field.scalar === ScalarType.STRING && field.name === "error") return "x";
+              if (field.name === "count" || field.name === "fetch_count") return 1;
+              if (field.name === "timeout" || field.name === "lease_duration") return 1;
+              return undefined;
+            });
+            if (access.resource === "audit-logs") return;
+            // It may receive the name of its own queue and the IDs that it sent.
+            const said = outcome.said.replaceAll(job, "").replaceAll(entity, "").replaceAll(`acme::${marker}`, "");
+            if (who.endsWith("@umbrella"))
+              expect([access.method.name, said.includes(`"marker"`), said.includes("acme")]).toEqual([
+                access.method.name,
+                false,
+                false,
+              ]);
+            else expect([access.method.name, said.includes(marker)]).toEqual([access.method.name, false]);
+            for (const other of [...Object.values(jobs), ...entities])
+              expect([access.method.name, said.includes(other)]).toEqual([access.method.name, false]);
+          };
+          for (const one of named) await tryWith(one);
+        }
+        expect(await stateOf()).toEqual(before);
+      },
+    );
+
+    it("lists without a question show nothing of them", async () => {
+      for (const who of ["admin@umbrella", "operator@default", "readonly@default"]) {
+        // The calls of umbrella created objects with the same short names. Only objects of acme must not be visible.
+        const secrets = [who.endsWith("@umbrella") ? `"marker"` : marker, ...Object.values(jobs), ...entities];
+        for (const [access, transport] of walk((one) => one.action === "read")) {
+          const outcome = await ask(transport, access, keys.get(who));
+          if (access.resource === "audit-logs") {
+            // Paths are the caller's own; rows belong to its namespace.
+            const { auditLogs, audit_logs } = JSON.parse(outcome.said) as Record<string, { namespace: string }[]>;
+            expect(new Set((auditLogs ?? audit_logs).map((row) => row.namespace))).toEqual(
+              new Set([who.split("@")[1]]),
+            );
+            continue;
+          }
+          for (const secret of secrets)
+            expect([who, access.method.name, secret, outcome.said.includes(secret)]).toEqual([
+              who,
               access.method.name,
-              false,
+              secret,
               false,
             ]);
-          else expect([access.method.name, said.includes(marker)]).toEqual([access.method.name, false]);
-          for (const other of [...Object.values(jobs), ...entities])
-            expect([access.method.name, said.includes(other)]).toEqual([access.method.name, false]);
-        };
-        for (const one of named) await tryWith(one);
-      }
-      expect(await stateOf()).toEqual(before);
-    },
-  );
-
-  it("lists without a question show nothing of them", async () => {
-    for (const who of ["admin@umbrella", "operator@default", "readonly@default"]) {
-      // The calls of umbrella created objects with the same short names. Only objects of acme must not be visible.
-      const secrets = [who.endsWith("@umbrella") ? `"marker"` : marker, ...Object.values(jobs), ...entities];
-      for (const [access, transport] of walk((one) => one.action === "read")) {
-        const outcome = await ask(transport, access, keys.get(who));
-        if (access.resource === "audit-logs") {
-          // Paths are the caller's own; rows belong to its namespace.
-          const { auditLogs, audit_logs } = JSON.parse(outcome.said) as Record<string, { namespace: string }[]>;
-          expect(new Set((auditLogs ?? audit_logs).map((row) => row.namespace))).toEqual(new Set([who.split("@")[1]]));
-          continue;
         }
-        for (const secret of secrets)
-          expect([who, access.method.name, secret, outcome.said.includes(secret)]).toEqual([
-            who,
-            access.method.name,
-            secret,
-            false,
-          ]);
       }
-    }
+    });
   });
 });
 

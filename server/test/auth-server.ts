@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { keyLimits } from "../src/services/api-keys.js";
-import { serve, type TestServer } from "./harness.js";
+import type { TestServer } from "./harness.js";
+import { oneShard } from "./tenant-layouts.js";
 
 export interface Answer {
   status: number;
@@ -29,9 +30,9 @@ export function lowerKeyLimit(): number {
 export class AuthServer {
   server!: TestServer;
 
-  constructor(settings: Parameters<typeof serve>[0] = {}) {
+  constructor(settings: Record<string, string> = {}, layout = oneShard) {
     beforeAll(async () => {
-      this.server = await serve({ "admin-password": password, ...settings });
+      this.server = await layout.serve({ "admin-password": password, ...settings });
     });
     afterAll(() => this.server.stop());
   }

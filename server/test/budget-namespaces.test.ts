@@ -1,26 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { serve, type TestServer } from "./harness.js";
+import type { TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import { withoutSearch } from "./small-files.js";
+import { layouts } from "./tenant-layouts.js";
 
 /** Budgets of one namespace, read by itself and by others. */
 const root = { "x-api-key": "root" };
 const keys: Record<string, Record<string, string>> = { root };
 let server: TestServer;
-
-beforeAll(async () => {
-  server = await serve({ ...withoutSearch, "admin-password": "root", "webhook-allow-private": "true" });
-  for (const [name, more] of Object.entries({
-    acme: { namespace: "acme" },
-    umbrella: { namespace: "umbrella" },
-    plain: {},
-    narrow: { namespace: "acme", queue_scope: "work" },
-  })) {
-    const { json } = await server.rest.post("auth/keys", { name, role: "operator", ...more }, root);
-    keys[name] = { "x-api-key": json.api_key };
-  }
-});
-afterAll(() => server.stop());
 
 const set = async (who: string, budget: Record<string, unknown>) =>
   await server.rest.post("budgets", budget, keys[who]);
@@ -63,7 +50,21 @@ const states = async (more = {}) => [
 ];
 const free = ["active", "active", "active"];
 
-describe("a budget", () => {
+describe.each(layouts)("a budget, $name", (layout) => {
+  beforeAll(async () => {
+    server = await layout.serve({ ...withoutSearch, "admin-password": "root", "webhook-allow-private": "true" });
+    for (const [name, more] of Object.entries({
+      acme: { namespace: "acme" },
+      umbrella: { namespace: "umbrella" },
+      plain: {},
+      narrow: { namespace: "acme", queue_scope: "work" },
+    })) {
+      const { json } = await server.rest.post("auth/keys", { name, role: "operator", ...more }, root);
+      keys[name] = { "x-api-key": json.api_key };
+    }
+  });
+  afterAll(() => server.stop());
+
   it("of a namespace counts and holds jobs of that namespace alone", async () => {
     for (const who of ["acme", "umbrella", "plain"]) await spends(who, 1, { tags: { t: "x" } });
     for (const budget of [
@@ -105,8 +106,12 @@ describe("a budget", () => {
     expect(await list("umbrella")).toEqual([["queue", "work", "umbrella", 2]]);
     expect(await list("plain")).toEqual([["queue", "work", "default", 1]]);
     expect(await list("root")).toEqual([
-      ["queue", "acme::work", "acme", 2],
-      ["queue", "umbrella::work", "umbrella", 2],
+      ...(layout.hasShards
+        ? []
+        : [
+            ["queue", "acme::work", "acme", 2],
+            ["queue", "umbrella::work", "umbrella", 2],
+          ]),
       ["queue", "work", "default", 1],
     ]);
     for (const who of ["umbrella", "plain"]) {
@@ -122,7 +127,10 @@ describe("a budget", () => {
     expect((await set("narrow", { scope: "queue", target: "work", daily_usd: 1 })).status).toBe(403);
   });
 
-  it("is set and removed by admins of default for whom they name", async () => {
+  // Budgets across namespaces need one shard. shards.test.ts has the errors of a server with several.
+  const withOneShard = it.skipIf(layout.hasShards);
+
+  withOneShard("is set and removed by admins of default for whom they name", async () => {
     expect(
       (await set("root", { scope: "queue", target: "work", namespace: "acme", daily_usd: 60 })).json,
     ).toMatchObject({
@@ -138,7 +146,7 @@ describe("a budget", () => {
     expect(await list("root")).toEqual([]);
   });
 
-  it("of an admin of default is the whole server's, and holds beside those of namespaces", async () => {
+  withOneShard("of an admin of default is the whole server's, and holds beside those of namespaces", async () => {
     await set("root", { scope: "global", daily_usd: 1000 });
     await set("root", { scope: "queue", target: "acme::work", daily_usd: 2 });
     await set("root", { scope: "queue", target: "work", daily_usd: 1000 });
@@ -172,11 +180,16 @@ describe("a budget", () => {
       });
       return Number(((await answer.json()) as { held?: string }).held ?? 0);
     };
-    expect([await held("umbrella"), await held("root"), await held("acme"), await held("plain")]).toEqual([3, 3, 0, 0]);
+    expect([await held("umbrella"), await held("root"), await held("acme"), await held("plain")]).toEqual([
+      3,
+      layout.hasShards ? 0 : 3,
+      0,
+      0,
+    ]);
     expect(await remove("umbrella", "global/*")).toBe(200);
   });
 
-  it("says by its event what is its listener's to know", async () => {
+  withOneShard("says by its event what is its listener's to know", async () => {
     const receiver = await new Receiver().start();
     for (const who of ["acme", "root"]) {
       const { status } = await server.rest.post(

@@ -7,31 +7,28 @@ import { serveCodeq } from "./codeq-server.js";
 const ascii = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code));
 const texts = [...scaled([ascii.join(""), '"', "<", "\\"], ascii), "é\u2028😀", "long".repeat(3000)];
 
-test.each(scaled(["1"], ["1", "2"]))(
-  "a task and its result have the same bytes as when they are read, with %s shards",
-  async (shards) => {
-    const server = await serveCodeq(undefined, { "raft-shards": shards });
-    const pass = async (text: string, i: number): Promise<void> => {
-      const tenant = i % 2 === 0 ? "" : "-of-acme";
-      const [producer, worker] = [server.as(`producer${tenant}`), server.as(`worker${tenant}`)];
-      const command = /^[ -~]$|^é/.test(text) ? `C${text}${i}` : `c${i}`;
-      const webhook = i === 1 && shards === "1" ? `${server.url}/healthz?a&b` : "";
-      const created = await producer.post("tasks", { command, payload: { text }, priority: i % 10, webhook });
-      const path = `tasks/${created.json.id}`;
-      expect([created.status, created.text]).toEqual([202, (await producer.get(path)).text]);
-      const claimed = await worker.post("tasks/claim", { commands: [command] });
-      expect([claimed.status, claimed.text]).toEqual([200, (await producer.get(path)).text]);
-      const ended = await worker.post(
-        `${path}/result`,
-        JSON.stringify({ status: "COMPLETED", result: { text } }, null, i % 2),
-      );
-      expect([ended.status, ended.text.at(-1)]).toEqual([200, "\n"]);
-      expect((await producer.get(`${path}/result`)).text).toContain(`"result":${ended.text.trimEnd()}`);
-    };
-    for (let from = 0; from < texts.length; from += 20)
-      await Promise.all(texts.slice(from, from + 20).map((text, i) => pass(text, from + i)));
-  },
-);
+test("a task and its result have the same bytes as when they are read", async () => {
+  const server = await serveCodeq();
+  const pass = async (text: string, i: number): Promise<void> => {
+    const tenant = i % 2 === 0 ? "" : "-of-acme";
+    const [producer, worker] = [server.as(`producer${tenant}`), server.as(`worker${tenant}`)];
+    const command = /^[ -~]$|^é/.test(text) ? `C${text}${i}` : `c${i}`;
+    const webhook = i === 1 ? `${server.url}/healthz?a&b` : "";
+    const created = await producer.post("tasks", { command, payload: { text }, priority: i % 10, webhook });
+    const path = `tasks/${created.json.id}`;
+    expect([created.status, created.text]).toEqual([202, (await producer.get(path)).text]);
+    const claimed = await worker.post("tasks/claim", { commands: [command] });
+    expect([claimed.status, claimed.text]).toEqual([200, (await producer.get(path)).text]);
+    const ended = await worker.post(
+      `${path}/result`,
+      JSON.stringify({ status: "COMPLETED", result: { text } }, null, i % 2),
+    );
+    expect([ended.status, ended.text.at(-1)]).toEqual([200, "\n"]);
+    expect((await producer.get(`${path}/result`)).text).toContain(`"result":${ended.text.trimEnd()}`);
+  };
+  for (let from = 0; from < texts.length; from += 20)
+    await Promise.all(texts.slice(from, from + 20).map((text, i) => pass(text, from + i)));
+});
 
 test("so do those with a trace, a checkpoint, or the key of an ended task", async () => {
   const server = await serveCodeq({});

@@ -89,7 +89,11 @@ export async function serveCodeq(
   flags: Record<string, string> = {},
   dir?: string,
 ): Promise<CodeqServer> {
-  const server = await serve({ "webhook-allow-private": "true", ...withoutSearch, ...flags }, dir, { env });
+  return asCodeqServer(await serve({ "webhook-allow-private": "true", ...withoutSearch, ...flags }, dir, { env }));
+}
+
+/** Adds codeQ's clients to a server that was started with codeQ's settings. */
+export function asCodeqServer(server: TestServer): CodeqServer {
   const streamPorts = server.lines.flatMap((line) => /codeQ's streams.* port=(\d+)/.exec(line)?.[1] ?? []).map(Number);
   return { ...server, streamPorts, as: (token) => new CodeqClient(server.rest, token) };
 }

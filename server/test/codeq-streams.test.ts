@@ -161,42 +161,38 @@ const completed = (taskId: string, result: string | Buffer = "") => ({
   resultJson: Buffer.from(result),
 });
 
-test.each([["1", "http://127.0.0.1:9/"], ...scaled([], [["3", ""]])])(
-  "a batch keeps all that its tasks say, with %s shards",
-  async (shards, webhook) => {
-    const own = await serveCodeq(devToken, { "raft-shards": shards });
-    const { create, ready, end } = await sessions(own, "dev-token", "dev-token", "w");
-    const first = { command: "Größe", priority: 7, webhook, maxAttempts: 2 };
-    const commands = ["größe", "a", "b", "c"];
-    const others = commands.map((command, i) => ({ seq: BigInt(i), command }));
-    const acks = await create([{ ...first, seq: 2n ** 40n, payload: Buffer.from('"ä"') }, ...others]);
-    expect(acks.map(({ seq }) => seq)).toEqual([2n ** 40n, 0n, 1n, 2n, 3n]);
-    const tasks = [];
-    for (const command of commands) tasks.push(...(await ready(command)));
-    expect(tasks.map(({ id }) => id)).toEqual(acks.map(({ taskId }) => taskId));
-    const { leaseUntil, createdAt, updatedAt } = (await own.as("dev-token").get(`tasks/${tasks[0].id}`)).json;
-    const times = {
-      createdAt: timestampFromDate(new Date(createdAt)),
-      updatedAt: timestampFromDate(new Date(updatedAt)),
-    };
-    expect(tasks[0]).toMatchObject({
-      ...first,
-      ...times,
-      leaseUntil,
-      attempts: 1,
-      workerId: "w",
-      tenantId: "dev-tenant",
-    });
-    expect(tasks.slice(0, 2).map(({ payload }) => Buffer.from(payload).toString())).toEqual(['"ä"', "null"]);
-    expect(await end(tasks.map(({ id }, i) => completed(id, i === 0 ? '{"n":1}' : "")))).toEqual(Array(5).fill(""));
-    const resultOf = async ({ id }: { id: string }) =>
-      (await own.as("dev-token").get(`tasks/${id}/result`)).json.result;
-    expect((await Promise.all(tasks.map(resultOf))).map(({ result }) => result)).toEqual([{ n: 1 }, {}, {}, {}, {}]);
-    const { text } = await own.rest.get("/metrics");
-    for (const series of ['created_total{command="Größe"}', 'completed_total{command="Größe",status="COMPLETED"}'])
-      expect(text).toContain(`codeq_task_${series} 2`);
-  },
-);
+test("a batch keeps all that its tasks say", async () => {
+  const own = await serveCodeq(devToken);
+  const { create, ready, end } = await sessions(own, "dev-token", "dev-token", "w");
+  const first = { command: "Größe", priority: 7, webhook: "http://127.0.0.1:9/", maxAttempts: 2 };
+  const commands = ["größe", "a", "b", "c"];
+  const others = commands.map((command, i) => ({ seq: BigInt(i), command }));
+  const acks = await create([{ ...first, seq: 2n ** 40n, payload: Buffer.from('"ä"') }, ...others]);
+  expect(acks.map(({ seq }) => seq)).toEqual([2n ** 40n, 0n, 1n, 2n, 3n]);
+  const tasks = [];
+  for (const command of commands) tasks.push(...(await ready(command)));
+  expect(tasks.map(({ id }) => id)).toEqual(acks.map(({ taskId }) => taskId));
+  const { leaseUntil, createdAt, updatedAt } = (await own.as("dev-token").get(`tasks/${tasks[0].id}`)).json;
+  const times = {
+    createdAt: timestampFromDate(new Date(createdAt)),
+    updatedAt: timestampFromDate(new Date(updatedAt)),
+  };
+  expect(tasks[0]).toMatchObject({
+    ...first,
+    ...times,
+    leaseUntil,
+    attempts: 1,
+    workerId: "w",
+    tenantId: "dev-tenant",
+  });
+  expect(tasks.slice(0, 2).map(({ payload }) => Buffer.from(payload).toString())).toEqual(['"ä"', "null"]);
+  expect(await end(tasks.map(({ id }, i) => completed(id, i === 0 ? '{"n":1}' : "")))).toEqual(Array(5).fill(""));
+  const resultOf = async ({ id }: { id: string }) => (await own.as("dev-token").get(`tasks/${id}/result`)).json.result;
+  expect((await Promise.all(tasks.map(resultOf))).map(({ result }) => result)).toEqual([{ n: 1 }, {}, {}, {}, {}]);
+  const { text } = await own.rest.get("/metrics");
+  for (const series of ['created_total{command="Größe"}', 'completed_total{command="Größe",status="COMPLETED"}'])
+    expect(text).toContain(`codeq_task_${series} 2`);
+});
 
 test("the tasks of a batch are added or refused one by one, and once for each idempotency key", async () => {
   const { create, ready } = await sessions(server, "producer", "worker");

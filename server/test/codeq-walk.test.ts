@@ -3,13 +3,13 @@ import { scaled } from "../../tools/scale.js";
 import { workerScopes } from "../src/codeq/caller.js";
 import { jobIdOf } from "../src/codeq/ids.js";
 import { issuer } from "./codeq-issuer.js";
-import { type CodeqServer, serveCodeq, staticToken, withSearch } from "./codeq-server.js";
+import { asCodeqServer, type CodeqServer, staticToken } from "./codeq-server.js";
 import { transportTo } from "./codeq-stream.js";
 import { type Answer, idempotencyKey, type Step, steps, type Target, topic, workerName } from "./codeq-walk-steps.js";
+import { apart, type Layout, oneShard, together } from "./tenant-layouts.js";
 
 /** Every endpoint and every event of a stream, with every kind of credential, from each tenant against the other. */
 
-const tenants = ["default", "acme"];
 /** Stands in everything that the other tenant has. */
 const secret = "top-secret";
 const command = "shared-name";
@@ -17,45 +17,49 @@ const admin = { "x-api-key": "the password of an admin" };
 
 /** The most that a tenant can have: its producer is an administrator, and its worker has all scopes. */
 type Tokens = Record<"producer" | "worker", string>;
-/** The tokens are in the order of `tenants`. */
+/** The tokens are in the order of the tenants. */
 type Setup = [CodeqServer, Tokens[]];
 
-const serve = (env: Record<string, string>) => serveCodeq(env, { ...withSearch, "admin-password": admin["x-api-key"] });
+const serve = async (layout: Layout, env: Record<string, string>) =>
+  asCodeqServer(await layout.serve({ "webhook-allow-private": "true", "admin-password": admin["x-api-key"] }, { env }));
 const claimsOf = (tenant: string) => ({ role: "ADMIN", ...(tenant !== "default" && { tid: tenant }) });
-const tokensBy = (make: (who: keyof Tokens, tenant: string) => Promise<string>): Promise<Tokens[]> =>
+const tokensBy = (tenants: string[], make: (who: keyof Tokens, tenant: string) => Promise<string>): Promise<Tokens[]> =>
   Promise.all(
     tenants.map(async (one) => ({ producer: await make("producer", one), worker: await make("worker", one) })),
   );
 
-async function withStaticTokens(): Promise<Setup> {
+async function withStaticTokens(layout: Layout, tenants: string[]): Promise<Setup> {
   const config = (who: string): string =>
     JSON.stringify({
       providers: tenants.map((one) => staticToken(`${who}-${one}`, { subject: workerName, raw: claimsOf(one) })),
     });
-  const server = await serve({
+  const server = await serve(layout, {
     ...{ PRODUCER_AUTH_PROVIDER: "multi", PRODUCER_AUTH_CONFIG: config("producer") },
     ...{ WORKER_AUTH_PROVIDER: "multi", WORKER_AUTH_CONFIG: config("worker") },
   });
-  return [server, await tokensBy(async (who, tenant) => `${who}-${tenant}`)];
+  return [server, await tokensBy(tenants, async (who, tenant) => `${who}-${tenant}`)];
 }
 
-async function withJwts(): Promise<Setup> {
+async function withJwts(layout: Layout, tenants: string[]): Promise<Setup> {
   const { jwksUrl, name, sign } = await issuer("people");
-  const server = await serve({
+  const server = await serve(layout, {
     ...{ IDENTITY_JWKS_URL: jwksUrl, IDENTITY_ISSUER: name, IDENTITY_AUDIENCE: "codeq-producer" },
     ...{ WORKER_JWKS_URL: jwksUrl, WORKER_ISSUER: name, ALLOW_PRODUCER_AS_WORKER: "true" },
   });
   const rights = { sub: workerName, scope: workerScopes.join(" "), eventTypes: ["*"] };
-  return [server, await tokensBy((who, tenant) => sign({ aud: `codeq-${who}`, ...rights, ...claimsOf(tenant) }))];
+  return [
+    server,
+    await tokensBy(tenants, (who, tenant) => sign({ aud: `codeq-${who}`, ...rights, ...claimsOf(tenant) })),
+  ];
 }
 
-async function withKeys(): Promise<Setup> {
-  const server = await serve({});
+async function withKeys(layout: Layout, tenants: string[]): Promise<Setup> {
+  const server = await serve(layout, {});
   const key = async (who: string, namespace: string): Promise<string> => {
     const role = who === "worker" ? "worker" : "admin";
     return (await server.rest.post("auth/keys", { name: workerName, role, namespace }, admin)).json.api_key;
   };
-  return [server, await tokensBy(key)];
+  return [server, await tokensBy(tenants, key)];
 }
 
 /** One tenant, as it uses its own data. */
@@ -111,17 +115,29 @@ class Tenant {
   }
 }
 
-describe.each([
-  ["static tokens", withStaticTokens, ["default"]],
-  ["JWTs", withJwts, ["acme"]],
-  ["keys of Corvo", withKeys, tenants],
-])("with %s", (_, setUp, usual) => {
+const withDefault = ["default", "acme"];
+/** The credential, how to set it up, the layout, both tenants, and those of them that call in `npm test`. */
+type Case = [string, typeof withKeys, Layout, string[], string[]];
+
+describe.each<Case>([
+  ["static tokens", withStaticTokens, oneShard, withDefault, ["default"]],
+  ["JWTs", withJwts, oneShard, withDefault, ["acme"]],
+  ["keys of Corvo", withKeys, oneShard, withDefault, withDefault],
+  ...scaled<Case[]>(
+    [],
+    [
+      ["static tokens of tenants that share shard 3", withStaticTokens, together, ["beta", "acme"], []],
+      ["JWTs of tenants in different shards", withJwts, apart, ["beta", "acme"], []],
+      ["keys of tenants in different shards", withKeys, apart, withDefault, []],
+    ],
+  ),
+])("with %s", (_, setUp, layout, tenants, usual) => {
   const callers = scaled(usual, tenants);
   let server: CodeqServer;
   let transport: ReturnType<typeof transportTo>;
   let both: Tenant[];
   beforeAll(async () => {
-    const [started, tokens] = await setUp();
+    const [started, tokens] = await setUp(layout, tenants);
     server = started;
     transport = transportTo(server);
     both = tenants.map((name, i) => new Tenant(server, name, tokens[i]));

@@ -1,9 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Engine, type JobRecord, type Reads } from "@corvo/engine";
 import { ChainSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits, parseJobId } from "@corvo/protocol";
+import { limits } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { proving, scaled } from "../../tools/scale.js";
 import { CallLimits } from "../src/auth/call-limits.js";
 import { rateLimited } from "../src/auth/token-buckets.js";
 import { ReadTurns } from "../src/read-turns.js";
@@ -17,8 +16,8 @@ const allReads = Object.getPrototypeOf(Object.getPrototypeOf(Engine.prototype)) 
 const exported = async (rest: Rest) => await rest.get("admin/backup?format=json");
 const nested = (levels: number): unknown => JSON.parse("[".repeat(levels) + "]".repeat(levels));
 
-async function servers(flags: Record<string, string> = {}): Promise<{ source: Rest; target: Rest }> {
-  const [source, target] = [await serve(), await serve(flags)];
+async function servers(): Promise<{ source: Rest; target: Rest }> {
+  const [source, target] = [await serve(), await serve()];
   onTestFinished(async () => void (await Promise.all([source.stop(), target.stop()])));
   return { source: source.rest, target: target.rest };
 }
@@ -105,25 +104,22 @@ it.each([unfinished, ""])("a chain goes on where it was, and each step runs once
   ]);
 });
 
-it.each(scaled(["1"], ["1", "4"]))(
-  "dependencies and parents get their new IDs, in any order (%s shards)",
-  async (shards) => {
-    const { source, target } = await servers({ "raft-shards": shards });
-    const [done, deleted] = [await source.add("done"), await source.add("deleted")];
-    const first = await source.add("first");
-    const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
-    await source.add("third", { depends_on: [second] });
-    for (const queue of ["done", "deleted"]) await complete(source, queue);
-    await source.delete(`jobs/${deleted}`);
-    const { json } = await exported(source);
-    json.jobs.reverse();
-    const answer = await target.post(`admin/restore${unfinished}`, json);
-    expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
-    const [{ id }] = await jobsIn(target, "first");
-    expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
-    for (const queue of ["first", "second", "third"]) await complete(target, queue);
-  },
-);
+it("dependencies and parents get their new IDs, in any order", async () => {
+  const { source, target } = await servers();
+  const [done, deleted] = [await source.add("done"), await source.add("deleted")];
+  const first = await source.add("first");
+  const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
+  await source.add("third", { depends_on: [second] });
+  for (const queue of ["done", "deleted"]) await complete(source, queue);
+  await source.delete(`jobs/${deleted}`);
+  const { json } = await exported(source);
+  json.jobs.reverse();
+  const answer = await target.post(`admin/restore${unfinished}`, json);
+  expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
+  const [{ id }] = await jobsIn(target, "first");
+  expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
+  for (const queue of ["first", "second", "third"]) await complete(target, queue);
+});
 
 it("an early step of a finished chain that runs again adds no step after an import", async () => {
   const { source, target } = await servers();
@@ -240,56 +236,27 @@ it("an import takes the longest and deepest documents that jobs can have", async
   expect(await payloads(to.rest)).toEqual(await payloads(from.rest));
 });
 
-it.runIf(proving).each([1, Number.POSITIVE_INFINITY])(
-  "an export has a job that changes its shard %d times",
-  async (moves) => {
-    const { rest, stop } = await serve({ "raft-shards": "2" });
-    const inShard: { queue: string; id: string }[] = [];
-    for (const queue of "abcdefghijklmnop") {
-      const id = await rest.add(queue);
-      inShard[parseJobId(id)!.seq40 % 2] = { queue, id };
-    }
-    const { id } = inShard[1];
-    let moved = 0;
+it.each([1, Number.POSITIVE_INFINITY])(
+  "an export has the next step of a chain that advances %d times, or says so",
+  async (times) => {
+    const { rest, stop } = await serve();
+    const steps = Array.from({ length: 20 }, (_, step) => ({ queue: "q", payload: { step } }));
+    await rest.post("enqueue", { ...steps[0], chain: { steps } });
+    let advanced = 0;
     const { next } = ReadTurns.prototype;
-    // After a shard is read, the job moves into it.
+    // The step that was read and the next one end, so the one after them is in a row that has been read.
     const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
-      if (moved < moves) await rest.post(`jobs/${id}/move`, { queue: inShard[moved++ % 2].queue });
+      if (++advanced <= times) for (let i = 0; i < 2; i++) await complete(rest, "q");
       return next.apply(this, given);
     });
     onTestFinished(() => turns.mockRestore());
     const { json } = await exported(rest);
     turns.mockRestore();
-    expect(json.jobs).toHaveLength(moves === 1 ? 16 : 15);
-    const { warnings } = (await rest.post("admin/restore?validate_only=true", json)).json;
-    expect(warnings).toEqual(moves === 1 ? undefined : [expect.stringContaining("may be missing")]);
+    if (times === 1) expect(json.jobs).toContainEqual(expect.objectContaining({ chain_step: 2, state: "pending" }));
+    expect(json.meta.incomplete).toBe(times === 1 ? undefined : true);
     await stop();
   },
 );
-
-it.each([
-  ["1", 1],
-  ["2", 1],
-  ["1", Number.POSITIVE_INFINITY],
-])("an export of %s shards has the next step of a chain that advances %d times, or says so", async (shards, times) => {
-  const { rest, stop } = await serve({ "raft-shards": shards });
-  const steps = Array.from({ length: 20 }, (_, step) => ({ queue: "q", payload: { step } }));
-  const { job_id } = (await rest.post("enqueue", { ...steps[0], chain: { steps } })).json;
-  // There is a pause after each shard.
-  let advanced = -(parseJobId(job_id)!.seq40 % Number(shards));
-  const { next } = ReadTurns.prototype;
-  // The step that was read and the next one end, so the one after them is in a row that has been read.
-  const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
-    if (++advanced > 0 && advanced <= times) for (let i = 0; i < 2; i++) await complete(rest, "q");
-    return next.apply(this, given);
-  });
-  onTestFinished(() => turns.mockRestore());
-  const { json } = await exported(rest);
-  turns.mockRestore();
-  if (times === 1) expect(json.jobs).toContainEqual(expect.objectContaining({ chain_step: 2, state: "pending" }));
-  expect(json.meta.incomplete).toBe(times === 1 ? undefined : true);
-  await stop();
-});
 
 it("the header chooses the namespace of an import, also if it says default", async () => {
   const { url, stop } = await serve();

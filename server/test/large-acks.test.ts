@@ -1,8 +1,7 @@
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
+import { EntryWriter, Verb } from "@corvo/protocol";
 import { Replica } from "@corvo/replica";
 import { afterEach, expect, test, vi } from "vitest";
-import { proving, scaled } from "../../tools/scale.js";
 import { admin, password } from "./auth-server.js";
 import { type Clients, serve } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
@@ -13,8 +12,7 @@ afterEach(() => vi.restoreAllMocks());
 const large = JSON.stringify({ text: "x".repeat(250_000) });
 const fitting = 68;
 const largeJobs = 70;
-/** In two of four shards. */
-const [big, small] = [1, 2].map((shard) => [..."abcdefghijkl"].find((q) => shardOfQueue(Buffer.from(q), 4) === shard)!);
+const [big, small] = ["big", "small"];
 
 /** Adds jobs and leases them. They get their size from a checkpoint, which need not be fetched. */
 async function active({ worker }: Clients, queue: string, count: number, checkpointJson = "{}"): Promise<string[]> {
@@ -48,16 +46,8 @@ async function counts({ queue }: Clients) {
   );
 }
 
-test.each(
-  scaled(
-    [[1, 2]],
-    [
-      [1, 2],
-      [4, 3],
-    ],
-  ),
-)("with %i shards, a batch and a frame with large acks take %i commands and count once", async (shards, commands) => {
-  const flags = { "raft-shards": String(shards), "read-view": "false" };
+test("a batch and a frame with large acks take two commands and count once", async () => {
+  const flags = { "read-view": "false" };
   const first = await serve(flags);
   const added = vi.spyOn(EntryWriter.prototype, "add");
   const logged = (verb: Verb): number => added.mock.calls.filter(([command]) => command.verb === verb).length;
@@ -66,7 +56,7 @@ test.each(
   const batch = { items: ofBatch.acks, requestId: "batch" };
   const acked = await first.rpc.worker.ackBatch(batch);
   expect(acked).toMatchObject({ acked: largeJobs + 2, outcomes: ofBatch.outcomes });
-  expect(logged(Verb.ACK_BATCH)).toBe(commands);
+  expect(logged(Verb.ACK_BATCH)).toBe(2);
 
   const { acks, outcomes } = await mixedAcks(first.rpc);
   await first.rpc.worker.enqueueBatch({ jobs: Array(3).fill({ queue: big }) });
@@ -80,7 +70,7 @@ test.each(
   };
   const answer = await ask(first.rpc);
   expect(answer).toMatchObject({ requestId: 7n, acked: largeJobs + 2, outcomes, jobs: [{}, {}] });
-  expect(logged(Verb.LIFECYCLE)).toBe(commands);
+  expect(logged(Verb.LIFECYCLE)).toBe(2);
 
   const expected = { [big]: [2, 2, 2 * largeJobs], [small]: [0, 0, 4] };
   expect(await counts(first.rpc)).toEqual(expected);
@@ -91,29 +81,6 @@ test.each(
   expect(await counts(second.rpc)).toEqual(expected);
   await second.stop();
 });
-
-test.runIf(proving)(
-  "a frame that is repeated after one shard has lost its rest leases no more jobs than it asks for",
-  async () => {
-    const { rpc, stop } = await serve({ "raft-shards": "4" });
-    const acks = (await active(rpc, big, largeJobs, large)).map((jobId) => ({ jobId }));
-    await rpc.worker.enqueueBatch({ jobs: [small, big, big, big].map((queue) => ({ queue })) });
-    const frame = { retryId: "frame", acks, queues: [small, big], fetchCount: 2 };
-    const { submit } = Replica.prototype;
-    const spy = vi.spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, command, reply) {
-      submit.call(this, { ...command, mayGoOn: () => false }, reply);
-    });
-    await expect(new Stream(rpc.worker).ask(frame)).rejects.toThrow("only a part");
-    spy.mockRestore();
-    const stream = new Stream(rpc.worker);
-    const { acked, jobs } = await stream.ask(frame);
-    stream.end();
-    await stream.next();
-    expect(acked).toBe(largeJobs);
-    expect(jobs.map(({ queue }) => queue)).toEqual([small]);
-    await stop();
-  },
-);
 
 test("a batch of large acks stops before its next command when its key is revoked", async () => {
   const { rpc, url, stop } = await serve({

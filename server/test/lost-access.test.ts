@@ -1,6 +1,5 @@
 import { Code } from "@connectrpc/connect";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { scaled } from "../../tools/scale.js";
 import { Directory } from "../src/auth/key-directory.js";
 import { WatchedCalls } from "../src/auth/open-calls.js";
 import type { Identity } from "../src/auth/principal.js";
@@ -8,6 +7,7 @@ import { Guard } from "../src/interceptors/authorize.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { clients } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
+import { layouts } from "./tenant-layouts.js";
 
 // Without the check of all calls, which ends them within a second.
 beforeEach(() => {
@@ -16,15 +16,15 @@ beforeEach(() => {
 });
 afterEach(() => vi.restoreAllMocks());
 
+const adminInAcme = { ...admin, "x-corvo-namespace": "acme" };
 const page = { "connect-protocol-version": "1" };
 
-describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
-  const auth = new AuthServer({ ...withoutSearch, "raft-shards": shards });
+describe.each(layouts)("$name", (layout) => {
+  const auth = new AuthServer(withoutSearch, layout);
   const { call, newKey } = auth;
-  const queuesOf = (name: string): string[] => ["a", "b", "c", "d"].map((end) => `${name}.${end}`);
-  const fetchFrom = (name: string, headers: Record<string, string>) =>
-    call("POST", "/fetch", { queues: queuesOf(name), worker_id: "w", timeout: 60 }, headers);
-  const enqueue = (name: string) => call("POST", "/enqueue", { queue: `${name}.a` }, admin);
+  const fetchFrom = (queue: string, headers: Record<string, string>) =>
+    call("POST", "/fetch", { queues: [queue], worker_id: "w", timeout: 60 }, headers);
+  const enqueue = (queue: string) => call("POST", "/enqueue", { queue }, adminInAcme);
   const waiting = (count: number) => auth.server.whenFetchesWait(count);
 
   async function signIn(key: string): Promise<Record<string, string>> {
@@ -34,7 +34,7 @@ describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
 
   /** A key, and a function that lets it expire as time does: without an entry in the log. */
   async function expiringKey(): Promise<[key: string, expire: () => void]> {
-    const key = await newKey({ name: "expiring", role: "worker" });
+    const key = await newKey({ name: "expiring", role: "worker", namespace: "acme" });
     const identify = vi.spyOn(Directory.prototype, "identify");
     await call("GET", "/auth/whoami", undefined, as(key));
     const identity = identify.mock.results.at(-1)!.value as Identity;
@@ -42,9 +42,9 @@ describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
   }
 
   it("a sign-out ends the fetches and streams of its session, and looks at no other calls", async () => {
-    const key = await newKey({ name: "browser", role: "operator" });
+    const key = await newKey({ name: "browser", role: "operator", namespace: "acme" });
     const [leaves, stays] = [await signIn(key), await signIn(key)];
-    await call("POST", "/enqueue", { queue: "seen" }, admin);
+    await enqueue("seen");
     const wish = { queues: ["seen"], types: ["enqueued"] };
     const events = clients(auth.server.url).worker.subscribe(wish, { headers: leaves })[Symbol.asyncIterator]();
     await events.next();
@@ -63,7 +63,7 @@ describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
     const [key, expire] = await expiringKey();
     const first = fetchFrom("expired", as(key));
     await waiting(1);
-    const second = fetchFrom("expired", admin);
+    const second = fetchFrom("expired", adminInAcme);
     await waiting(2);
     expire();
     await enqueue("expired");
@@ -72,13 +72,13 @@ describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
 
   it("so does a lifecycle stream", async () => {
     const [key, expire] = await expiringKey();
-    const frame = { queues: ["frame.a"], workerId: "w", fetchCount: 1, waitMs: 50_000 };
+    const frame = { queues: ["frame"], workerId: "w", fetchCount: 1, waitMs: 50_000 };
     const path = "/../../corvo.v1.WorkerService/StreamLifecycle";
     const answer = call("POST", path, frame, as(key));
     await waiting(1);
     expire();
     await enqueue("frame");
     expect((await answer).json.jobs).toBeUndefined();
-    expect((await fetchFrom("frame", admin)).status).toBe(200);
+    expect((await fetchFrom("frame", adminInAcme)).status).toBe(200);
   });
 });

@@ -3,7 +3,9 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { accesses, fieldsThatName } from "./all-methods.js";
 import { callAny, type Outcome, type TransportName, targetOf, transports } from "./call-any.js";
-import { serve, type TestServer } from "./harness.js";
+import type { TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
+import { layouts } from "./tenant-layouts.js";
 
 const password = "the password of the walk";
 
@@ -11,104 +13,103 @@ const password = "the password of the walk";
 const withJson = accesses.filter(({ method, action }) => action !== "read" && fieldsThatName(method.input, Names.json));
 
 // REST has its own decoder. All other protocols give the same bytes to the handlers.
-describe.each(scaled<readonly TransportName[]>(["connect", "rest"], transports))(
-  "names inside JSON text, over %s",
-  (transport) => {
-    const methods = withJson.filter(
-      ({ method }) => method.methodKind === "unary" || transport === "connect" || transport === "grpc",
-    );
-    const own = "own";
-    let fresh: TestServer;
-    let enqueue: (key: string, access: Access, chain: string) => Promise<Outcome | undefined>;
-    const keyOf = async (namespace: string): Promise<string> =>
-      (await fresh.rest.post("auth/keys", { name: namespace, role: "operator", namespace }, { "x-api-key": password }))
-        .json.api_key;
-    const complete = async (key: string, queue: string): Promise<string> => {
-      const { json } = await fresh.rest.post(
-        "fetch",
-        { queues: [queue], worker_id: "w", timeout: 5 },
-        { "x-api-key": key },
-      );
-      expect((await fresh.rest.post(`ack/${json.job_id}`, {}, { "x-api-key": key })).status).toBe(200);
-      return json.job_id;
-    };
-    const pending = async (queue: string): Promise<number | undefined> => {
-      const { json } = await fresh.rest.get("queues", { "x-api-key": password });
-      return (json as { name: string; pending: number }[]).find(({ name }) => name === queue)?.pending;
-    };
-
-    beforeEach(async () => {
-      fresh = await serve({ "admin-password": password });
-      const target = targetOf(fresh.url);
-      enqueue = async (key, access, chain) => {
-        const headers = { "x-api-key": key };
-        let leased: string | undefined;
-        if (access.method.name === "Step") {
-          await fresh.rest.post("enqueue", { queue: "stepping" }, headers);
-          leased = (await fresh.rest.post("fetch", { queues: ["stepping"], worker_id: "w", timeout: 5 }, headers)).json
-            .job_id;
-        }
-        const answer = await callAny(target, transport, access, key, (field) => {
-          if (field.message !== undefined)
-            return ["chain", "agent", "usage", "ending"].includes(field.name) ? null : undefined;
-          const names = namesOf(field, restExtensions);
-          if (names === Names.json) return chain;
-          if (names === Names.queue) return own;
-          if (field.name === "cron") return "0 0 1 1 *";
-          return field.name === "job_id" ? leased : undefined;
-        });
-        if (access.method.name === "PutSchedule") await fresh.rest.post(`schedules/${own}/run`, {}, headers);
-        return answer;
-      };
-    });
-    afterEach(() => fresh.stop());
-
-    it("a queue is the caller's own, however it is escaped", async () => {
-      const another = String.raw`"acme\u003a\u003Amail"`;
-      const chain = `{"steps":[{"queue":"own"},{"queue":${another}}],"on_exit":{"qu\\u0065ue":"x","queue":${another}},"on_failure":{"queue":${another}}}`;
-      let steps = 0;
-      // Only `default` has queues at the start.
-      for (const namespace of ["default", "beta", "default"]) {
-        const key = await keyOf(namespace);
-        const prefix = namespace === "default" ? "" : `${namespace}::`;
-        for (const access of methods) {
-          await enqueue(key, access, chain);
-          while (((await pending(prefix + own)) ?? 0) > 0) await complete(key, own);
-          expect([access.method.name, await pending("acme::mail")]).toEqual([access.method.name, undefined]);
-        }
-        steps += (await pending(`${prefix}acme::mail`)) ?? 0;
-      }
-      expect(steps).toBe(methods.length); // all of beta's: a queue of `default` cannot have such a name
-    });
-
-    it("a job of another namespace is one that never existed", async () => {
-      const acme = await keyOf("acme");
-      for (const namespace of ["default", "beta"]) {
-        const key = await keyOf(namespace);
-        for (const access of methods.filter(({ method }) => !["PutSchedule", "Step"].includes(method.name))) {
-          const theirs: string = (await fresh.rest.post("enqueue", { queue: "mail" }, { "x-api-key": acme })).json
-            .job_id;
-          const never = `job_${"0".repeat(16)}${theirs.slice(20)}`;
-          const seen = [];
-          for (const id of [theirs, never]) {
-            const answer = await enqueue(key, access, `{"depends_on":[" \\u006a${id.slice(1)}"]}`);
-            expect([access.method.name, answer]).toEqual([
-              access.method.name,
-              { code: "ok", said: expect.stringMatching("job_") },
-            ]);
-            if (id === theirs) expect(await complete(acme, "mail")).toBe(theirs);
-            const found = /job_[0-9a-f]{26}/.exec(answer!.said)![0];
-            const job = (await fresh.rest.get(`jobs/${found}`, { "x-api-key": key })).json;
-            const dependencies = (await fresh.rest.get(`jobs/${found}/dependencies`, { "x-api-key": key })).json;
-            const explained = (await fresh.rest.get(`jobs/${found}/explain`, { "x-api-key": key })).json;
-            expect(dependencies.waiting).toBe(1);
-            seen.push(
-              JSON.stringify([job.chain_config, job.waiting_for, dependencies, explained.reasons]).replaceAll(id, "ID"),
-            );
-          }
-          expect([access.method.name, seen[0]]).toEqual([access.method.name, seen[1]]);
-        }
-      }
-    });
-  },
+const cases = layouts.flatMap((layout) =>
+  scaled<readonly TransportName[]>(["connect", "rest"], transports).map((transport) => ({ layout, transport })),
 );
+
+describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({ layout, transport }) => {
+  const methods = withJson.filter(
+    ({ method }) => method.methodKind === "unary" || transport === "connect" || transport === "grpc",
+  );
+  const own = "own";
+  let fresh: TestServer;
+  let enqueue: (key: string, access: Access, chain: string) => Promise<Outcome | undefined>;
+  const keyOf = async (namespace: string): Promise<string> =>
+    (await fresh.rest.post("auth/keys", { name: namespace, role: "operator", namespace }, { "x-api-key": password }))
+      .json.api_key;
+  const complete = async (key: string, queue: string): Promise<string> => {
+    const { json } = await fresh.rest.post(
+      "fetch",
+      { queues: [queue], worker_id: "w", timeout: 5 },
+      { "x-api-key": key },
+    );
+    expect((await fresh.rest.post(`ack/${json.job_id}`, {}, { "x-api-key": key })).status).toBe(200);
+    return json.job_id;
+  };
+  const pending = async (namespace: string, queue: string): Promise<number | undefined> => {
+    const { json } = await fresh.rest.get("queues", { "x-api-key": password, "x-corvo-namespace": namespace });
+    return (json as { name: string; pending: number }[]).find(({ name }) => name === queue)?.pending;
+  };
+
+  beforeEach(async () => {
+    fresh = await layout.serve({ ...withoutSearch, "admin-password": password });
+    const target = targetOf(fresh.url);
+    enqueue = async (key, access, chain) => {
+      const headers = { "x-api-key": key };
+      let leased: string | undefined;
+      if (access.method.name === "Step") {
+        await fresh.rest.post("enqueue", { queue: "stepping" }, headers);
+        leased = (await fresh.rest.post("fetch", { queues: ["stepping"], worker_id: "w", timeout: 5 }, headers)).json
+          .job_id;
+      }
+      const answer = await callAny(target, transport, access, key, (field) => {
+        if (field.message !== undefined)
+          return ["chain", "agent", "usage", "ending"].includes(field.name) ? null : undefined;
+        const names = namesOf(field, restExtensions);
+        if (names === Names.json) return chain;
+        if (names === Names.queue) return own;
+        if (field.name === "cron") return "0 0 1 1 *";
+        return field.name === "job_id" ? leased : undefined;
+      });
+      if (access.method.name === "PutSchedule") await fresh.rest.post(`schedules/${own}/run`, {}, headers);
+      return answer;
+    };
+  });
+  afterEach(() => fresh.stop());
+
+  it("a queue is the caller's own, however it is escaped", async () => {
+    const another = String.raw`"acme\u003a\u003Amail"`;
+    const chain = `{"steps":[{"queue":"own"},{"queue":${another}}],"on_exit":{"qu\\u0065ue":"x","queue":${another}},"on_failure":{"queue":${another}}}`;
+    let steps = 0;
+    // Only `default` has queues at the start.
+    for (const namespace of ["default", "beta", "default"]) {
+      const key = await keyOf(namespace);
+      for (const access of methods) {
+        await enqueue(key, access, chain);
+        while (((await pending(namespace, own)) ?? 0) > 0) await complete(key, own);
+        expect([access.method.name, await pending("acme", "mail")]).toEqual([access.method.name, undefined]);
+      }
+      steps += (await pending(namespace, "acme::mail")) ?? 0;
+    }
+    expect(steps).toBe(methods.length); // all of beta's: a queue of `default` cannot have such a name
+  });
+
+  it("a job of another namespace is one that never existed", async () => {
+    const acme = await keyOf("acme");
+    for (const namespace of ["default", "beta"]) {
+      const key = await keyOf(namespace);
+      for (const access of methods.filter(({ method }) => !["PutSchedule", "Step"].includes(method.name))) {
+        const theirs: string = (await fresh.rest.post("enqueue", { queue: "mail" }, { "x-api-key": acme })).json.job_id;
+        const never = `job_${"0".repeat(16)}${theirs.slice(20)}`;
+        const seen = [];
+        for (const id of [theirs, never]) {
+          const answer = await enqueue(key, access, `{"depends_on":[" \\u006a${id.slice(1)}"]}`);
+          expect([access.method.name, answer]).toEqual([
+            access.method.name,
+            { code: "ok", said: expect.stringMatching("job_") },
+          ]);
+          if (id === theirs) expect(await complete(acme, "mail")).toBe(theirs);
+          const found = /job_[0-9a-f]{26}/.exec(answer!.said)![0];
+          const job = (await fresh.rest.get(`jobs/${found}`, { "x-api-key": key })).json;
+          const dependencies = (await fresh.rest.get(`jobs/${found}/dependencies`, { "x-api-key": key })).json;
+          const explained = (await fresh.rest.get(`jobs/${found}/explain`, { "x-api-key": key })).json;
+          expect(dependencies.waiting).toBe(1);
+          seen.push(
+            JSON.stringify([job.chain_config, job.waiting_for, dependencies, explained.reasons]).replaceAll(id, "ID"),
+          );
+        }
+        expect([access.method.name, seen[0]]).toEqual([access.method.name, seen[1]]);
+      }
+    }
+  });
+});

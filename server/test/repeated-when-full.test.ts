@@ -1,17 +1,15 @@
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { describe, expect, it } from "vitest";
-import { scaled } from "../../tools/scale.js";
+import { expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 
 const payload = "x".repeat(200_000);
 
-/** Adds jobs until no shard takes one. Returns what frees the memory again. */
-async function fill({ rest }: TestServer): Promise<() => Promise<void>> {
-  const queues = Array.from({ length: 8 }, (_, i) => `filler-${i}`);
-  for (const queue of queues) while ((await rest.post("enqueue", { queue, payload })).status === 201);
-  return async () => {
-    for (const queue of queues) await rest.post(`queues/${queue}/clear`);
-  };
+const start = () => serve({ "max-memory": "12MiB", "read-view": "false" });
+
+/** Adds jobs until the memory is full. Returns a function that frees it again. */
+async function fill({ rest }: TestServer): Promise<() => Promise<unknown>> {
+  while ((await rest.post("enqueue", { queue: "filler", payload })).status === 201);
+  return () => rest.post("queues/filler/clear");
 }
 
 async function send({ rpc }: TestServer, frame: object) {
@@ -22,39 +20,35 @@ async function send({ rpc }: TestServer, frame: object) {
   throw new Error("the stream ended without a response");
 }
 
-describe.each(scaled(["1"], ["1", "2"]))("with %s shards", (shards) => {
-  const start = () => serve({ "max-memory": "12MiB", "raft-shards": shards, "read-view": "false" });
+it("a request that is repeated while the memory is full gets its first response", async () => {
+  const server = await start();
+  const { rest } = server;
+  const one = { queue: "work", request_id: "one" };
+  const list = { jobs: [{ queue: "work" }, { queue: "mail" }, { queue: "sms" }], request_id: "list" };
+  const frame = { requestId: 1n, retryId: "frame", enqueues: [{ queue: "work" }, { queue: "mail" }] };
+  const all = async () => [
+    (await rest.post("enqueue", one)).json,
+    (await rest.post("enqueue/batch", list)).json,
+    await send(server, frame),
+  ];
+  const first = await all();
+  await fill(server);
+  expect(await all()).toEqual(first);
+  for (const other of [{ request_id: "new" }, { queue: "other" }])
+    expect((await rest.post("enqueue", { ...one, ...other })).json.reason).toBe("MEMORY_FULL");
+  await server.stop();
+});
 
-  it("a request that is repeated while the memory is full gets its first response", async () => {
-    const server = await start();
-    const { rest } = server;
-    const one = { queue: "work", request_id: "one" };
-    const list = { jobs: [{ queue: "work" }, { queue: "mail" }, { queue: "sms" }], request_id: "list" };
-    const frame = { requestId: 1n, retryId: "frame", enqueues: [{ queue: "work" }, { queue: "mail" }] };
-    const all = async () => [
-      (await rest.post("enqueue", one)).json,
-      (await rest.post("enqueue/batch", list)).json,
-      await send(server, frame),
-    ];
-    const first = await all();
-    await fill(server);
-    expect(await all()).toEqual(first);
-    for (const other of [{ request_id: "new" }, { queue: "other" }])
-      expect((await rest.post("enqueue", { ...one, ...other })).json.reason).toBe("MEMORY_FULL");
-    await server.stop();
-  });
-
-  it("a frame whose jobs were refused gets its first leases again when there is room", async () => {
-    const server = await start();
-    const jobId = await server.rest.add("work");
-    const free = await fill(server);
-    const frame = { requestId: 1n, retryId: "frame", queues: ["work"], fetchCount: 1, enqueues: [{ queue: "mail" }] };
-    const first = await send(server, frame);
-    expect(first).toMatchObject({ jobs: [{ jobId }], enqueueOutcomes: [EnqueueOutcome.REFUSED] });
-    await free();
-    const error = "enqueue: the frame with this retry_id was executed without these jobs; send them in a new frame";
-    expect(await send(server, frame)).toEqual({ ...first, error });
-    expect((await send(server, { ...frame, retryId: "next" })).enqueueOutcomes).toEqual([EnqueueOutcome.PENDING]);
-    await server.stop();
-  });
+it("a frame whose jobs were refused gets its first leases again when there is room", async () => {
+  const server = await start();
+  const jobId = await server.rest.add("work");
+  const free = await fill(server);
+  const frame = { requestId: 1n, retryId: "frame", queues: ["work"], fetchCount: 1, enqueues: [{ queue: "mail" }] };
+  const first = await send(server, frame);
+  expect(first).toMatchObject({ jobs: [{ jobId }], enqueueOutcomes: [EnqueueOutcome.REFUSED] });
+  await free();
+  const error = "enqueue: the frame with this retry_id was executed without these jobs; send them in a new frame";
+  expect(await send(server, frame)).toEqual({ ...first, error });
+  expect((await send(server, { ...frame, retryId: "next" })).enqueueOutcomes).toEqual([EnqueueOutcome.PENDING]);
+  await server.stop();
 });

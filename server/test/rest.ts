@@ -13,11 +13,17 @@ export interface Answer {
  * REST client of one server with keep-alive connections over HTTP/1.1. Paths without a leading slash are below /api/v1.
  */
 export class Rest {
-  private readonly agent = new Agent({ keepAlive: true, maxSockets: 64 });
   constructor(
     readonly port: number,
     readonly host = "127.0.0.1",
+    private readonly headers: Record<string, string> = {},
+    private readonly agent = new Agent({ keepAlive: true, maxSockets: 64 }),
   ) {}
+
+  /** Returns a client that shares this one's connections and adds these headers to every request. */
+  with(headers: Record<string, string>): Rest {
+    return new Rest(this.port, this.host, { ...this.headers, ...headers }, this.agent);
+  }
 
   call(
     method: string,
@@ -39,7 +45,7 @@ export class Rest {
         port: this.port,
         path: path.startsWith("/") ? path : `/api/v1/${path}`,
         method,
-        headers,
+        headers: { ...this.headers, ...headers },
       });
       abort = () => request.destroy(new Error("given up"));
       request.once("error", reject);

@@ -11,9 +11,9 @@ import { runningClock } from "./running-clock.js";
 /** Two programs. In the later one, pausing a queue stands for a verb that is new. */
 const former: Levels = { max: 1, neededBy: () => 1, waitMs: 0 };
 const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.PAUSE_QUEUE ? 2 : 1), waitMs: 0 };
-/** One in each shard. */
-const queues = ["a", "b"];
-/** Between two jobs of a queue, because all nodes share this thread. */
+/** The first is in shard 0, and the second gets shard 1 with its first job. */
+const namespaces = ["default", "acme"];
+/** Between two jobs of a namespace, because all nodes share this thread. */
 const paceMs = 100;
 const clock = runningClock(2);
 
@@ -39,18 +39,17 @@ async function levelsAt({ rest }: TestServer): Promise<string> {
 }
 
 /** Adds and works off jobs until `end` is called, which rejects if any call has failed. */
-function load(servers: readonly TestServer[]) {
-  const client = connect({ url: servers.map(({ url }) => url) });
+function load(servers: readonly TestServer[], namespace: string) {
+  const client = connect({ url: servers.map(({ url }) => url), namespace });
   const events = new Events();
   const worker = new Worker(client, { signals: false, onEvent: (event) => events.onEvent(event as never) });
-  for (const queue of queues) worker.handle(queue, () => ({}));
+  worker.handle("work", () => ({}));
   const ids: string[] = [];
   let isOver = false;
-  const adding = Promise.allSettled(
-    queues.map(async (queue) => {
-      for (; !isOver; await sleep(clock, paceMs)) ids.push((await client.enqueue(queue, {})).id);
-    }),
-  );
+  const add = async (): Promise<void> => {
+    for (; !isOver; await sleep(clock, paceMs)) ids.push((await client.enqueue("work", {})).id);
+  };
+  const adding = Promise.allSettled([add()]);
   const working = worker.run();
   cleanUps.push(async () => {
     isOver = true;
@@ -59,7 +58,7 @@ function load(servers: readonly TestServer[]) {
     client.close();
   });
   return {
-    goesOn: () => events.until("acked", events.of("acked").length + 10),
+    goesOn: () => events.until("acked", events.of("acked").length + 5),
     async end(): Promise<void> {
       isOver = true;
       expect((await adding).filter(({ status }) => status === "rejected")).toEqual([]);
@@ -84,29 +83,27 @@ test("three nodes get a later program one after the other, and no call of the SD
     for (const server of servers) await expect.poll(() => levelsAt(server)).toBe(levels);
   };
   const upgrade = async (at: number): Promise<void> => {
-    await clients.goesOn();
+    await Promise.all(loads.map((one) => one.goesOn()));
     await servers[at].stop();
     servers[at] = await starts[at](later);
   };
-  /** The leader decides, and only n1 is sure to have the later program. */
-  const pausing = async (): Promise<number[]> => {
-    const [{ rest }] = servers;
-    await rest.post("cluster/transfer", { node_id: "n1" });
-    return Promise.all(queues.map(async (name) => (await rest.post(`queues/idle-${name}/pause`)).status));
-  };
+  const pausing = async (namespace: string): Promise<number> =>
+    (await servers[0].rest.post("queues/idle/pause", {}, { "x-corvo-namespace": namespace })).status;
   await allSay("1: 1 1 1");
-  const clients = load(servers);
+  const loads = namespaces.map((namespace) => load(servers, namespace));
 
   await upgrade(1);
   await allSay("1: 1 2 1");
   await upgrade(0);
   await allSay("1: 2 2 1");
-  await expect.poll(pausing).toEqual([501, 501]);
+  // The leader decides, so it must be a node with the later program.
+  await expect.poll(async () => (await servers[0].rest.post("cluster/transfer", { node_id: "n1" })).status).toBe(200);
+  expect(await pausing("default")).toBe(501);
   await upgrade(2);
   await allSay("2: 2 2 2");
-  await clients.goesOn();
-  await clients.end();
+  await Promise.all(loads.map((one) => one.goesOn()));
+  await Promise.all(loads.map((one) => one.end()));
 
-  await expect.poll(pausing).toEqual([200, 200]);
+  for (const namespace of namespaces) await expect.poll(() => pausing(namespace)).toBe(200);
   await expect((await node("n4", servers[0]))(former)).rejects.toThrow("the program of node n4 is too old");
 });

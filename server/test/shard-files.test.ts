@@ -2,20 +2,45 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { verifyDataDirectory } from "@corvo/storage";
 import { expect, test } from "vitest";
+import { recoverCluster } from "../src/index.js";
 import { withShard } from "../src/shards/directory.js";
-import { serve, temporaryDirectory } from "./harness.js";
-import { queues } from "./shard-rows.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 /** Damaged and missing files of one node with several shards. */
 
-const flags = { "raft-shards": "3", "read-view": "false" };
+const flags = { ...withoutSearch, "raft-shards": "3" };
 
+/** Their first jobs put these namespaces into shards 0, 1 and 2. */
+const namespaces = ["default", "acme", "beta"];
+const within = ({ rest }: TestServer, namespace: string) => rest.with({ "x-corvo-namespace": namespace });
+
+/** Returns the directory of a stopped server, and the ID of a job in each shard. */
 async function stopped(): Promise<{ dir: string; ids: string[] }> {
-  const { dir, rest, stop } = await serve(flags);
-  const ids = await Promise.all(queues.map((queue) => rest.add(queue)));
-  await stop();
-  return { dir, ids };
+  const server = await serve(flags);
+  const ids: string[] = [];
+  for (const namespace of namespaces) ids.push(await within(server, namespace).add("mail"));
+  await server.stop();
+  return { dir: server.dir, ids };
 }
+
+test("a data directory keeps its number of shards", async () => {
+  const { dir } = await stopped();
+  await expect(serve(withoutSearch, dir)).rejects.toThrow("the data have 3 shards, not 1; use --raft-shards 3");
+  const single = await serve(withoutSearch);
+  await single.stop();
+  await expect(serve(flags, single.dir)).rejects.toThrow("the data have one shard, not 3");
+});
+
+test("the data of a stopped node become a cluster of their own", async () => {
+  const { dir, ids } = await stopped();
+  const counts = { liveJobs: 3, queues: 3 };
+  expect(await recoverCluster(dir, { examine: true })).toMatchObject(counts);
+  expect(await recoverCluster(dir)).toMatchObject(counts);
+  const server = await serve(flags, dir);
+  for (const [i, id] of ids.entries()) expect((await within(server, namespaces[i]).take("mail")).job_id).toBe(id);
+  await server.stop();
+});
 
 test("verify checks and repairs every shard", async () => {
   const { dir } = await stopped();
@@ -50,9 +75,9 @@ test.each(["shard-00", "shard-02"])("a node does not start without %s, and does 
   await expect(serve(flags, dir)).rejects.toThrow(`${name}: the directory is missing or empty`);
   expect(existsSync(join(dir, name))).toBe(false);
   renameSync(away, join(dir, name));
-  const { rest, stop } = await serve(flags, dir);
-  for (const [i, id] of ids.entries()) expect((await rest.job(id)).queue).toBe(queues[i]);
-  await stop();
+  const server = await serve(flags, dir);
+  for (const [i, id] of ids.entries()) expect((await within(server, namespaces[i]).job(id)).state).toBe("pending");
+  await server.stop();
 });
 
 test("a first start that ended before all shards existed is continued", async () => {

@@ -1,34 +1,120 @@
-import { expect, it } from "vitest";
-import { scaled } from "../../tools/scale.js";
-import { AuthServer, admin, as } from "./auth-server.js";
+// Names, IDs and keys that could carry something across the border of a namespace or of a key's queue scope.
+import { describe, expect, it } from "vitest";
+import { AuthServer, admin } from "./auth-server.js";
+import type { Rest } from "./rest.js";
+import { withoutSearch } from "./small-files.js";
+import { allLayouts } from "./tenant-layouts.js";
 
-const { call, newKey } = new AuthServer({ "raft-shards": scaled("1", "4"), "webhook-allow-private": "true" });
+describe.each(allLayouts)("$name", (layout) => {
+  const auth = new AuthServer({ ...withoutSearch, "webhook-allow-private": "true" }, layout);
 
-it("events without a queue are not shown to another namespace", async () => {
-  const acme = as(await newKey({ name: "acme", role: "operator", namespace: "acme" }));
-  const plain = as(await newKey({ name: "plain", role: "operator" }));
-  for (const who of [acme, plain]) {
-    await call("POST", `/batch/${(await call("POST", "/batch", {}, who)).json.batch_id}/seal`, {}, who);
-    const { id } = (await call("POST", "/webhooks", { url: "http://127.0.0.1:1/", events: ["dead"] }, who)).json;
-    await call("POST", `/webhooks/${id}/test`, {}, who);
+  /** Returns a client with a new operator key, which is named after its namespace. */
+  async function operatorOf(namespace: string, queue_scope?: string): Promise<Rest> {
+    const key = await auth.newKey({ name: namespace, role: "operator", namespace, queue_scope });
+    return auth.server.rest.with({ "x-api-key": key });
   }
-  const seen = async (who: Record<string, string>): Promise<string[]> => {
-    const { events } = (await call("GET", "/cluster/events", undefined, who)).json;
-    return events.map((event: Record<string, string>) => `${event.type} ${event.actor} ${event.queue ?? ""}`).sort();
-  };
-  const own = ["batch_completed plain ", "webhook_test plain "];
-  expect(await seen(plain)).toEqual(own);
-  expect(await seen(admin)).toEqual([...own, "batch_completed acme acme::", "webhook_test acme acme::"].sort());
-});
 
-it("a key with a queue scope joins a batch from no shard if the callback is outside the scope", async () => {
-  const mail = as(await newKey({ name: "mail", role: "worker", queue_scope: "mail*" }));
-  for (const [callback_queue, status] of [
-    ["pay", 404],
-    ["mail", 201],
-  ] as const) {
-    const { batch_id } = (await call("POST", "/batch", { callback_queue }, admin)).json;
-    for (let i = 0; i < 8; i++)
-      expect((await call("POST", "/enqueue", { queue: `mail${i}`, batch_id }, mail)).status).toBe(status);
-  }
+  it("events without a queue are not shown to another namespace", async () => {
+    const [acme, beta, plain] = [await operatorOf("acme"), await operatorOf("beta"), await operatorOf("default")];
+    for (const who of [acme, beta, plain]) {
+      await who.post(`batch/${(await who.post("batch", {})).json.batch_id}/seal`);
+      const { id } = (await who.post("webhooks", { url: "http://127.0.0.1:1/", events: ["dead"] })).json;
+      await who.post(`webhooks/${id}/test`);
+    }
+    const seen = async (who: Rest): Promise<string[]> => {
+      const { events } = (await who.get("cluster/events")).json;
+      return events.map((event: Record<string, string>) => `${event.type} ${event.actor} ${event.queue ?? ""}`).sort();
+    };
+    const eventsOf = (actor: string, queue = "") => [
+      `batch_completed ${actor} ${queue}`,
+      `webhook_test ${actor} ${queue}`,
+    ];
+    expect(await seen(plain)).toEqual(eventsOf("default"));
+    expect(await seen(beta)).toEqual(eventsOf("beta"));
+    const ofOthers = layout.hasShards ? [] : [...eventsOf("acme", "acme::"), ...eventsOf("beta", "beta::")];
+    expect(await seen(auth.server.rest.with(admin))).toEqual([...eventsOf("default"), ...ofOthers].sort());
+  });
+
+  it("names of default that only look like those of another namespace stay in default", async () => {
+    const [plain, umbrella] = [await operatorOf("default"), await operatorOf("umbrella")];
+    const odd = [`${"X".repeat(100)}::q`, "Not Valid::q", "umbrella::"];
+    for (const queue of odd) await plain.add(queue);
+    await plain.call("PUT", "schedules/umbrella::", { cron: "@every 1h", job: { queue: "q" } });
+    expect((await umbrella.get("queues")).json).toEqual([]);
+    expect((await umbrella.get("schedules")).json.schedules).toEqual([]);
+    const names = (await plain.get("queues")).json.map(({ name }: { name: string }) => name);
+    expect(names).toEqual(expect.arrayContaining(odd));
+  });
+
+  it("an enqueue to another namespace does not show whether its batch exists", async () => {
+    const plain = await operatorOf("default");
+    const real = (await (await operatorOf("beta")).post("batch", {})).json.batch_id;
+    for (const batch_id of [real, `${real.slice(0, -4)}ff${real.slice(-2)}`])
+      expect((await plain.post("enqueue", { queue: "beta::q", batch_id })).status).toBe(403);
+  });
+
+  it("a batch ID can be prefixed with its own namespace, and with no other", async () => {
+    const [acme, beta] = [await operatorOf("acme"), await operatorOf("beta")];
+    const id = (await acme.post("batch", {})).json.batch_id;
+    const statuses = (who: Rest) =>
+      Promise.all(
+        [id, `acme::${id}`, `beta::${id}`].map(
+          async (batch_id) => (await who.post("enqueue", { queue: "q", batch_id })).status,
+        ),
+      );
+    expect(await statuses(acme)).toEqual([201, 201, 404]);
+    expect(await statuses(beta)).toEqual([404, 404, 404]);
+  });
+
+  it("a key with a queue scope cannot add jobs to a batch whose callback is outside the scope", async () => {
+    const [acme, mail] = [await operatorOf("acme"), await operatorOf("acme", "mail*")];
+    const parent = await mail.add("mail.parent");
+    await mail.take("mail.parent");
+    for (const [callback_queue, reason] of [
+      ["pay", "NOT_FOUND"],
+      ["mail", undefined],
+    ]) {
+      const job = { queue: "mail", batch_id: (await acme.post("batch", { callback_queue })).json.batch_id };
+      const answers = [
+        await mail.post("enqueue", job),
+        await mail.post(`jobs/${parent}/step`, { keep: true, jobs: [job] }),
+      ];
+      expect(answers.map(({ json }) => json.reason)).toEqual([reason, reason]);
+    }
+  });
+
+  it("a key with a queue scope takes an idempotency key for one queue, and meets those of its namespace", async () => {
+    const [acme, scoped, beta] = [await operatorOf("acme"), await operatorOf("acme", "s*"), await operatorOf("beta")];
+    const add = async (who: Rest, queue: string, idempotency_key: string) =>
+      (await who.post("enqueue", { queue, idempotency_key })).json.job_id;
+    expect(await add(scoped, "s1", "a")).not.toBe(await add(acme, "s2", "a"));
+    const first = await acme.add("s1", { idempotency_key: "b" });
+    expect(await add(scoped, "s2", "b")).toBe(first);
+    expect(await beta.add("s1", { idempotency_key: "b" })).not.toBe(first);
+  });
+
+  it("a job can depend only on jobs that its caller can see, whether they are live or finished", async () => {
+    const [acme, beta, scoped] = [await operatorOf("acme"), await operatorOf("beta"), await operatorOf("acme", "w-*")];
+    for (const [owner, queue, status] of [
+      [acme, "w-seen", 201],
+      [acme, "hidden", 404],
+      [beta, "w-seen", 404],
+    ] as const) {
+      const id = await owner.add(queue);
+      const dependent = async () => (await scoped.post("enqueue", { queue: "w-after", depends_on: [id] })).status;
+      expect(await dependent()).toBe(status);
+      await owner.post(`ack/${(await owner.take(queue)).job_id}`);
+      expect(await dependent()).toBe(status);
+    }
+  });
+
+  it("a namespace has a mebibyte of policies, also if it sets them all at once", async () => {
+    const policy = { name: "p", tags_json: `{"a":"b"${" ".repeat(16_000)}}` };
+    const set = (who: Rest) =>
+      who.post("/corvo.v1.AgentService/SetApprovalPolicy", policy, { "content-type": "application/json" });
+    const zeta = await operatorOf("zeta");
+    const answers = await Promise.all(Array.from({ length: 70 }, () => set(zeta)));
+    expect(answers.filter(({ text }) => text.includes("a namespace can have 1 MiB"))).toHaveLength(5);
+    expect((await set(await operatorOf("umbrella"))).status).toBe(200);
+  });
 });

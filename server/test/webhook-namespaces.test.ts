@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import { withoutSearch } from "./small-files.js";
+import { layouts } from "./tenant-layouts.js";
 
 /** What a webhook of one namespace receives, and who can read it. */
 const flags = { ...withoutSearch, "admin-password": "root", "webhook-allow-private": "true" };
@@ -11,32 +12,6 @@ const keys: Record<string, Record<string, string>> = { root };
 const receivers: Record<string, Receiver> = {};
 const hooks: Record<string, string> = {};
 const who = ["acme", "umbrella", "plain", "root"];
-
-beforeAll(async () => {
-  server = await serve(flags);
-  for (const [name, more] of Object.entries({
-    acme: { namespace: "acme" },
-    umbrella: { namespace: "umbrella" },
-    plain: {},
-    narrow: { namespace: "acme", queue_scope: "work" },
-  })) {
-    const { json } = await server.rest.post("auth/keys", { name, role: "operator", ...more }, root);
-    keys[name] = { "x-api-key": json.api_key };
-  }
-  for (const name of who) {
-    receivers[name] = await new Receiver().start();
-    const { json } = await server.rest.post(
-      "webhooks",
-      { url: `${receivers[name].url}/hook`, enabled: true, events: ["enqueued"] },
-      keys[name],
-    );
-    hooks[name] = json.id;
-  }
-});
-afterAll(async () => {
-  await server.stop();
-  for (const one of Object.values(receivers)) await one.stop();
-});
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read whatever came
 const list = async (name: string): Promise<any[]> => (await server.rest.get("webhooks", keys[name])).json;
@@ -72,13 +47,39 @@ it("webhooks of four namespaces that hang do not stop those of others", async ()
 /** All deliveries have finished. */
 async function delivered(): Promise<void> {
   await server.idle();
-  expect((await list("root")).filter((hook) => hook.pending > 0)).toEqual([]);
+  for (const name of who) expect((await list(name)).filter((hook) => hook.pending > 0)).toEqual([]);
 }
 
 const told = (name: string): string[] =>
   receivers[name].received.map(({ json }) => json.event.queue ?? json.event.type).sort();
 
-describe("a webhook of a namespace", () => {
+describe.each(layouts)("a webhook of a namespace, $name", (layout) => {
+  beforeAll(async () => {
+    server = await layout.serve(flags);
+    for (const [name, more] of Object.entries({
+      acme: { namespace: "acme" },
+      umbrella: { namespace: "umbrella" },
+      plain: {},
+      narrow: { namespace: "acme", queue_scope: "work" },
+    })) {
+      const { json } = await server.rest.post("auth/keys", { name, role: "operator", ...more }, root);
+      keys[name] = { "x-api-key": json.api_key };
+    }
+    for (const name of who) {
+      receivers[name] = await new Receiver().start();
+      const { json } = await server.rest.post(
+        "webhooks",
+        { url: `${receivers[name].url}/hook`, enabled: true, events: ["enqueued"] },
+        keys[name],
+      );
+      hooks[name] = json.id;
+    }
+  });
+  afterAll(async () => {
+    await server.stop();
+    for (const one of Object.values(receivers)) await one.stop();
+  });
+
   it("gets the events of that namespace, under the names that are known there", async () => {
     for (const name of ["acme", "umbrella", "plain"])
       await server.rest.post("enqueue", { queue: `of-${name}` }, keys[name]);
@@ -101,7 +102,13 @@ describe("a webhook of a namespace", () => {
       ["root", undefined],
     ];
     expect(await seen("plain")).toEqual(ofDefault);
-    expect(await seen("root")).toEqual([["acme", "acme"], ["umbrella", "umbrella"], ...ofDefault]);
+    const ofOthers = layout.hasShards
+      ? []
+      : [
+          ["acme", "acme"],
+          ["umbrella", "umbrella"],
+        ];
+    expect(await seen("root")).toEqual([...ofOthers, ...ofDefault]);
     keys.rootInAcme = { ...root, "x-corvo-namespace": "acme" };
     expect(await seen("rootInAcme")).toEqual([["acme", "acme"]]);
   });
@@ -162,7 +169,8 @@ describe("a webhook of a namespace", () => {
     const queues = async (name: string) =>
       (await server.rest.get(`webhooks/${hooks.root}/deliveries`, keys[name])).json.deliveries
         .filter(({ type }: { type: string }) => type === "enqueued")
-        .map(({ queue }: { queue: string }) => queue);
+        .map(({ queue }: { queue: string }) => queue)
+        .sort();
     expect([await queues("root"), await queues("plain")]).toEqual([["acme::later", "later"], ["later"]]);
   });
 
@@ -182,7 +190,9 @@ describe("a webhook of a namespace", () => {
       id,
     });
     expect(await list("acme")).toMatchObject([{ namespace: "acme", queues: ["work"] }]);
-    expect((await list("root")).find((hook) => hook.id === id)).toMatchObject({ queues: ["acme::work"] });
+    expect((await list("root")).find((hook) => hook.id === id)?.queues).toEqual(
+      layout.hasShards ? undefined : ["acme::work"],
+    );
     await server.rest.post("enqueue", { queue: "work" }, keys.acme);
     await server.rest.post("enqueue", { queue: "work" }, keys.umbrella);
     expect((await server.rest.post(`webhooks/${id}/test`, {}, keys.acme)).json).toMatchObject({ status: "ok" });
@@ -206,10 +216,11 @@ describe("a webhook of a namespace", () => {
   });
 
   it("stays what it is when the server starts again", async () => {
-    const before = (await list("root")).map(({ id, namespace }) => [id, namespace]);
+    const listed = async () => (await Promise.all(who.map(list))).flat().map(({ id, namespace }) => [id, namespace]);
+    const before = await listed();
     await server.stop();
-    server = await serve(flags, server.dir);
-    expect((await list("root")).map(({ id, namespace }) => [id, namespace])).toEqual(before);
+    server = await serve({ ...flags, ...layout.flags }, server.dir);
+    expect(await listed()).toEqual(before);
     receivers.umbrella.received.length = 0;
     for (const name of ["acme", "umbrella"]) await server.rest.post("enqueue", { queue: "again" }, keys[name]);
     await delivered();
