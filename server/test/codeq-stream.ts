@@ -1,9 +1,8 @@
 import type { Transport } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { cleanUps } from "./clean-up.js";
-import type { CodeqServer } from "./codeq-server.js";
 
-export function transportTo({ url }: CodeqServer): Transport {
+export function transportTo({ url }: { url: string }): Transport {
   const sessionManager = new Http2SessionManager(url);
   cleanUps.push(() => sessionManager.abort());
   return createGrpcTransport({ baseUrl: url, sessionManager });

@@ -1,241 +1,350 @@
-import { writeFileSync } from "node:fs";
+// Three nodes with four shards, and a namespace in each shard. The tests share the cluster, and leave it healthy.
+import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { shardOfQueue, systemClock } from "@corvo/protocol";
-import { beforeAll, expect, test } from "vitest";
+import { Code } from "@connectrpc/connect";
+import { sleep } from "@corvo/protocol";
+import { afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
-import { proving } from "../../tools/scale.js";
-import { restoreDirectory } from "../src/index.js";
+import { admin, as } from "./auth-server.js";
+import { CodeqClient, testTokens } from "./codeq-server.js";
 import { Reader } from "./event-reader.js";
-import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "./harness.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
-import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { Partitions } from "./partitions.js";
+import { Receiver } from "./receiver.js";
 import { runningClock } from "./running-clock.js";
-import { keyRows } from "./shard-key-rows.js";
-import { linkRows, relationRows } from "./shard-link-rows.js";
-import { moreRows } from "./shard-more-rows.js";
-import { everyRow, hour, queues } from "./shard-rows.js";
+import { adminIn, complete, completeOverCodeqStreams, fourShards, placement, shardsOf, within } from "./sharded.js";
+import { withoutSearch } from "./small-files.js";
 
-/** Only the proof searches, and compares the nodes with a single server in real time. */
-const flags = {
-  "idle-fetch-sleep": "20ms",
-  "stream-max-fps": "0",
-  "webhook-allow-private": "true",
-  "read-view": String(proving),
-};
-const clock = proving ? systemClock : runningClock(2);
+const names = ["a", "b", "c"];
+/** The namespace of each shard. */
+const namespaces = ["default", "acme", "beta", "gamma"];
+const clock = runningClock(2);
+const partitions = new Partitions();
 
-async function node(name: string, member?: TestServer): Promise<TestServer> {
-  const bind = `127.0.0.1:${await freePort(4)}`;
-  const own = { "raft-shards": "4", "node-id": name, "raft-bind": bind, ...(member && { join: member.url }) };
-  return serve({ ...flags, ...own }, undefined, { clock });
+const places: { flags: Record<string, string>; dir: string; peerPort: number }[] = [];
+const nodes: TestServer[] = [];
+
+async function start(node: number): Promise<void> {
+  nodes[node] = await serve(places[node].flags, places[node].dir, { clock, env: testTokens });
 }
 
-/** How many shards each of these nodes leads. */
-async function led(nodes: readonly TestServer[]): Promise<number[]> {
-  const groups = await Promise.all(nodes.map(async ({ rest }) => (await rest.get("cluster/status")).json.groups));
-  return groups.map((all) => all.filter(({ state }: { state: string }) => state === "Leader").length);
-}
-
-/** A queue for each shard, in their order. */
-function inEachShard(prefix: string): string[] {
-  const names = Array.from({ length: 10 }, (_, n) => `${prefix}-${n}`);
-  return [0, 1, 2, 3].map((shard) => names.find((name) => shardOfQueue(Buffer.from(name), 4) === shard)!);
-}
-
-const shardsAt = async ({ rest }: TestServer): Promise<{ leader_id: string; events_per_second: number }[]> =>
-  (await rest.get("cluster/status")).json.groups;
-const leaders = async (): Promise<string[]> => (await shardsAt(nodes[0])).map(({ leader_id }) => leader_id);
-
-let nodes: TestServer[];
-let pair: OneAndFour;
-const early: string[] = [];
 beforeAll(async () => {
-  const first = await node("a");
-  for (const queue of queues) early.push(await first.rest.add(`early-${queue}`));
-  nodes = [first, await node("b", first), await node("c", first)];
-  if (proving) pair = await oneAndFour(flags, serveInRealTime, nodes[0]);
+  for (const [node, name] of names.entries()) {
+    const peerPort = await freePort(4);
+    const flags = {
+      ...fourShards,
+      ...withoutSearch,
+      "webhook-allow-private": "true",
+      "node-id": name,
+      bind: `127.0.0.1:${await freePort()}`,
+      "raft-bind": `127.0.0.1:${peerPort}`,
+      ...(node > 0 && { join: nodes[0].url }),
+    };
+    places.push({ flags, dir: temporaryDirectory(), peerPort });
+    await start(node);
+  }
+  for (const name of namespaces.slice(1)) await nodes[0].rest.post("namespaces", { name }, admin);
 });
+afterEach(() => partitions.heal());
 
-test("the nodes share the leadership, and each answers for all shards", async () => {
-  // Nothing moves after this while the load is small. The node that answers calls leads only the first shard.
-  await expect.poll(async () => (await led(nodes)).sort().join(), { timeout: 90_000 }).toBe("1,1,2");
-  await expect.poll(async () => (await leaders()).lastIndexOf((await leaders())[0])).toBe(0);
-  for (const [shard, leader] of (await leaders()).entries())
-    for (const [i, name] of ["a", "b", "c"].entries())
-      await expect
-        .poll(async () => (await nodes[i].rest.get("metrics")).text)
-        .toContain(`corvo_shard_is_leader{shard="${shard}"} ${Number(name === leader)}`);
-  for (const [n, id] of early.entries()) expect((await nodes[n % 3].rest.job(id)).queue).toBe(`early-${queues[n]}`);
-  for (const { rest } of nodes)
-    for (const queue of queues.map((name) => `any-${name}`)) {
-      const id = await rest.add(queue);
-      expect((await rest.take(queue, hour)).job_id).toBe(id);
-      expect((await rest.post(`ack/${id}`)).status).toBe(200);
-      expect((await rest.job(id)).state).toBe("completed");
+const peerAddress = (node: number, shard: number): string => `127.0.0.1:${places[node].peerPort + shard}`;
+
+/** Returns the index of each shard's leader as a node sees it, or -1 if it knows none. */
+const leadersAt = async (node: number): Promise<number[]> =>
+  (await shardsOf(nodes[node])).map(({ leader_id }) => names.indexOf(leader_id));
+
+/** Waits until these nodes agree on the leaders and lead equally many shards, give or take one. Returns the leaders. */
+async function evenLeaders(running = [0, 1, 2]): Promise<number[]> {
+  for (; ; await sleep(clock, 200)) {
+    const [leaders, ...others] = await Promise.all(running.map(leadersAt));
+    const counts = running.map((node) => leaders.filter((leader) => leader === node).length);
+    const isAgreed =
+      leaders.every((leader) => running.includes(leader)) && others.every((one) => `${one}` === `${leaders}`);
+    if (isAgreed && Math.max(...counts) - Math.min(...counts) <= 1) return leaders;
+  }
+}
+
+/** Returns a shard whose leader does not lead shard 0. */
+async function remoteShard() {
+  const leaders = await evenLeaders();
+  const shard = leaders.findIndex((leader) => leader !== leaders[0]);
+  const [first, leader] = [leaders[0], leaders[shard]];
+  return { shard, namespace: namespaces[shard], first, leader, bystander: 3 - first - leader };
+}
+
+async function newKey(node: number, fields: object) {
+  const { api_key, key_hash } = (
+    await nodes[node].rest.post("auth/keys", { name: "k", role: "operator", ...fields }, admin)
+  ).json;
+  const revoke = async (at: number): Promise<void> =>
+    expect((await nodes[at].rest.call("DELETE", "auth/keys", { key_hash }, admin)).status).toBe(200);
+  return { headers: as(api_key), key_hash, revoke };
+}
+
+/** Adds a job to each namespace, and returns a check that they are still there. */
+async function addJobs(queue: string): Promise<(node: number) => Promise<void>> {
+  const ids = await Promise.all(namespaces.map((name) => within(nodes[0], name).add(queue)));
+  return async (node) =>
+    expect(await Promise.all(namespaces.map((name) => complete(within(nodes[node], name), queue)))).toEqual(ids);
+}
+
+test("the leaders are spread evenly, and every node shows them", async () => {
+  const leaders = await evenLeaders();
+  for (const [node, { rest }] of nodes.entries()) {
+    const { text } = await rest.get("metrics", admin);
+    const listed = (await rest.get("namespaces", admin)).json;
+    for (const [shard, name] of namespaces.entries()) {
+      expect(text).toContain(`corvo_shard_is_leader{shard="${shard}"} ${Number(leaders[shard] === node)}\n`);
+      expect(listed).toContainEqual(expect.objectContaining({ name, shard, leader_id: names[leaders[shard]] }));
     }
+  }
 });
 
-if (proving) for (const rows of [everyRow, relationRows, moreRows, linkRows, keyRows]) rows(() => pair);
+describe("any node takes any call", () => {
+  /** Runs a check for each node and namespace. `leader` is the URL of the shard's leader if that is another node. */
+  async function everywhere(check: (node: TestServer, namespace: string, leader?: string) => Promise<void>) {
+    for (const [shard, leader] of (await evenLeaders()).entries())
+      for (const node of nodes)
+        await check(node, namespaces[shard], node === nodes[leader] ? undefined : nodes[leader].url);
+  }
 
-test.runIf(proving)("requests that are repeated after their jobs have moved get their first responses", async () => {
-  await pair.same(async ({ rest, rpc }) => {
-    const [from, between, to] = inEachShard("repeated");
-    const ids = [await rest.add(from), await rest.add(from), await rest.add(from)];
-    for (const queue of [between, to, between])
-      for (const id of ids) await rest.post(`jobs/${id}/move`, { queue, request_id: `${id} to ${queue}` });
-    for (const id of ids) expect((await rest.job(id)).queue).toBe(to);
-    await rest.add(from);
-    const [one, ofBatch, ofFrame, unmoved] = (await rpc.worker.fetchBatch({ queues: [to, from], count: 4 })).jobs;
-    const stream = new Stream(rpc.worker);
-    const complete = async () => [
-      await rpc.worker.ack({ jobId: one.jobId, requestId: "moved" }),
-      await rpc.worker.ackBatch({
-        items: [{ jobId: ofBatch.jobId }, { jobId: unmoved.jobId }],
-        requestId: "moved too",
-      }),
-      await stream.ask({ requestId: 1n, acks: [{ jobId: ofFrame.jobId }], retryId: "also moved" }),
-    ];
-    const first = await complete();
-    expect(await complete()).toEqual(first);
-    stream.end();
-    return first;
-  });
-});
-
-test.runIf(proving)(
-  "a fetch that several shards wake at once takes one job, and costs the others no attempt",
-  async () => {
-    await pair.same(async ({ rest }) => {
-      const names = inEachShard("at-once");
-      const fetch = () => rest.post("fetch", { queues: names, timeout: hour });
-      const waiting = fetch();
-      await expect.poll(async () => (await rest.get("metrics")).text).toContain("corvo_fetch_waiters 1");
-      await rest.post("enqueue/batch", { jobs: names.map((queue) => ({ queue })) });
-      const got = [await waiting, await fetch(), await fetch(), await fetch()].map(({ json }) => json);
-      expect(got.map(({ queue }) => queue).sort()).toEqual(names.toSorted());
-      expect(got.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1]);
+  test("over REST and RPC, and names the shard's leader if it has forwarded the call", async () => {
+    await everywhere(async (node, namespace, leader) => {
+      const rest = within(node, namespace);
+      const added = await rest.post("enqueue", { queue: "unary" });
+      const hints: unknown[] = [added.headers["corvo-leader"]];
+      const options = {
+        headers: adminIn(namespace),
+        onHeader: (all: Headers) => hints.push(all.get("corvo-leader") ?? undefined),
+      };
+      const { jobId } = await node.rpc.worker.fetch({ queues: ["unary"], workerId: "w" }, options);
+      await node.rpc.worker.ack({ jobId }, options);
+      const read = await rest.get(`jobs/${added.json.job_id}`);
+      expect(read.json.state).toBe("completed");
+      expect([...hints, read.headers["corvo-leader"]]).toEqual(Array(4).fill(leader));
+      // Keys are in shard 0, whose leader is of no use for the namespace's other calls.
+      expect((await rest.get("auth/keys")).headers).not.toHaveProperty("corvo-leader");
     });
-  },
-);
+  });
 
-test("the leader of each shard runs its schedules", async () => {
-  const { rest } = nodes[0];
-  const names = inEachShard("timed");
-  for (const name of names) await rest.post("schedules", { name, cron: "@every 1s", job: { queue: name } });
-  for (const name of names) {
-    await rest.post(`ack/${(await rest.take(name, hour)).job_id}`);
-    expect((await rest.delete(`schedules/${name}`)).status).toBeLessThan(300);
-  }
-});
+  test("and a fetch waits at the shard's leader", async () => {
+    const { namespace, first, leader, bystander } = await remoteShard();
+    const fetched = within(nodes[first], namespace).take("waiting", 60);
+    await nodes[leader].whenFetchesWait();
+    const id = await within(nodes[bystander], namespace).add("waiting");
+    expect((await fetched).job_id).toBe(id);
+  });
 
-test.runIf(proving)("a budget of a queue stops that queue alone", async () => {
-  await pair.same(async ({ rest }) => {
-    const [, limited, free] = inEachShard("spending");
-    await rest.post("budgets", { scope: "queue", target: limited, daily_usd: 1, on_exceed: "reject" });
-    const seen: unknown[] = [];
-    for (const queue of [free, limited]) {
-      for (const _ of [1, 2]) await rest.add(queue);
-      await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`, { usage: { cost_usd: 1 } });
-      seen.push((await rest.post("fetch", { queues: [queue], timeout: hour })).status);
-    }
-    await rest.delete(`budgets/queue/${limited}`);
-    expect(seen).toEqual([200, 429]);
+  test("but sends a lifecycle stream to the shard's leader, unless the worker asks for a proxy", async () => {
+    await everywhere(async (node, namespace, leader) => {
+      if (leader !== undefined) {
+        const redirected = new Stream(node.rpc.worker, adminIn(namespace));
+        expect(await redirected.next()).toMatchObject({ error: "NOT_LEADER", leaderAddr: leader });
+        redirected.end();
+      }
+      const stream = new Stream(node.rpc.worker, {
+        ...adminIn(namespace),
+        ...(leader && { "x-corvo-proxy-stream": "1" }),
+      });
+      const { enqueuedJobIds } = await stream.ask({ enqueues: [{ queue: "frames" }] });
+      stream.end();
+      expect([await complete(within(node, namespace), "frames")]).toEqual(enqueuedJobIds);
+    });
+  });
+
+  test("and streams the events of any shard", async () => {
+    await everywhere(async (node, namespace) => {
+      const [queue, headers] = [`events-${node.port}`, adminIn(namespace)];
+      const reader = await new Reader(`${node.url}/api/v1/events?queues=${queue}&types=enqueued`, headers).open();
+      const id = await within(node, namespace).add(queue);
+      expect(await reader.until((events) => events.length > 0)).toMatchObject([{ data: { job_id: id } }]);
+      reader.close();
+      for await (const { jobId } of node.rpc.worker.subscribe({ queues: [queue], types: ["enqueued"] }, { headers })) {
+        expect(jobId).toBe(id);
+        break;
+      }
+    });
+  });
+
+  test("of codeQ's clients, also when the token is in the first message of a stream", async () => {
+    await everywhere(async (node, namespace) => {
+      // codeQ's own tokens exist for two of the namespaces. The others use a key.
+      const suffix = { default: "", acme: "-of-acme" }[namespace];
+      const key = suffix === undefined ? (await newKey(0, { namespace })).headers["X-API-Key"] : undefined;
+      const [producer, worker] = [key ?? `producer${suffix}`, key ?? `worker${suffix}`];
+      const id = await completeOverCodeqStreams(node, producer, worker);
+      expect((await new CodeqClient(node.rest, producer).get(`tasks/${id}`)).json.status).toBe("COMPLETED");
+    });
   });
 });
 
-test.runIf(proving)("a backup from a follower has all shards, and a chain goes on after its restore", async () => {
-  const steps = inEachShard("saved").map((queue) => ({ queue }));
-  await nodes[0].rest.add(steps[0].queue, { chain: { steps } });
-  await nodes[0].rest.post(`ack/${(await nodes[0].rest.take(steps[0].queue, hour)).job_id}`);
-  const dir = temporaryDirectory();
-  const backup = await fetch(`${nodes[2].url}/api/v1/admin/backup?format=archive`);
-  writeFileSync(join(dir, "backup"), Buffer.from(await backup.arrayBuffer()));
-  await restoreDirectory(join(dir, "backup"), join(dir, "data"));
-  const { rest, stop } = await serve({ "raft-shards": "4" }, join(dir, "data"));
-  for (const id of early) expect((await rest.job(id)).state).toBe("pending");
-  for (const { queue } of steps.slice(1)) await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
-  const counts: { name: string; enqueued: number }[] = (await rest.get("queues")).json;
-  expect(counts.filter(({ name }) => name.startsWith("saved-")).map(({ enqueued }) => enqueued)).toEqual([1, 1, 1, 1]);
-  await stop();
-});
+describe("what is stored in shard 0", () => {
+  const enqueueAtEach = (headers: Record<string, string>) =>
+    Promise.all(nodes.map(async ({ rest }) => (await rest.post("enqueue", { queue: "q" }, headers)).status));
 
-test.runIf(proving)("two busy shards of one node get different leaders, and no call fails meanwhile", async () => {
-  const before = await leaders();
-  const busy = [1, 2, 3].filter((shard) => before.filter((leader) => leader === before[shard]).length > 1);
-  expect(busy).toHaveLength(2);
-  const names = inEachShard("busy");
-  let haveParted = false;
-  // Without request IDs, so a call with an unknown outcome would fail.
-  const work = async (shard: number): Promise<void> => {
-    const { worker } = nodes[0].rpc;
-    while (!haveParted) {
-      await worker.enqueueBatch({ jobs: Array(100).fill({ queue: names[shard] }) });
-      const { jobs } = await worker.fetchBatch({ queues: [names[shard]], count: 100, leaseDuration: hour });
-      expect((await worker.ackBatch({ items: jobs.map(({ jobId }) => ({ jobId })) })).acked).toBe(100);
-      const now = await leaders();
-      haveParted ||= !now.includes("") && now[busy[0]] !== now[busy[1]];
+  test("a new key, a new role and a new namespace work at once on every node", async () => {
+    const { first } = await remoteShard();
+    const root = nodes[first].rest.with(admin);
+    // Four new namespaces get one shard each.
+    for (const namespace of ["k0", "k1", "k2", "k3"]) {
+      const { headers, key_hash } = await newKey(first, { namespace, role: "readonly" });
+      expect(await enqueueAtEach(headers)).toEqual([403, 403, 403]);
+      await root.post("auth/roles", { name: `adder-${namespace}`, permissions: [{ resource: "*", actions: ["*"] }] });
+      await root.post(`auth/keys/${key_hash}/roles`, { role: `adder-${namespace}` });
+      expect(await enqueueAtEach(headers)).toEqual([201, 201, 201]);
     }
-  };
-  await Promise.all(busy.map(work));
-  expect((await leaders())[0]).toBe(before[0]);
-  for (const node of nodes) {
-    const loads = (await shardsAt(node)).map(({ events_per_second }) => events_per_second);
-    for (const shard of busy) expect(loads[shard]).toBeGreaterThan(loads[0]);
-    expect((await node.rest.get("metrics")).text).toMatch(RegExp(`shard_events_per_second{shard="${busy[0]}"} [1-9]`));
-  }
+    for (const namespace of ["w0", "w1", "w2", "w3"]) {
+      expect(await enqueueAtEach(adminIn(namespace))).toEqual([201, 201, 201]);
+      for (const node of nodes)
+        expect((await within(node, namespace).get("queues")).json).toMatchObject([{ pending: 3 }]);
+    }
+    expect(await placement(nodes[first])).toMatchObject({ k0: 0, k1: 1, k2: 2, k3: 3, w0: 0, w1: 1, w2: 2, w3: 3 });
+  });
+
+  test("a webhook of the whole server acts at once in the shards that other nodes lead", async () => {
+    const receiver = await new Receiver().start();
+    onTestFinished(() => receiver.stop());
+    receiver.behave = (_, count) => (count < 4 ? 500 : 200);
+    const root = nodes[1].rest.with(admin);
+    const { id } = (
+      await root.post("webhooks", { url: receiver.url, enabled: true, events: ["enqueued"], retry_limit: 1 })
+    ).json;
+    await addJobs("hooked");
+    const dead = async () =>
+      (await root.get(`webhooks/${id}/deliveries`)).json.deliveries.filter(
+        ({ state }: { state: string }) => state === "dead",
+      );
+    await expect.poll(dead).toHaveLength(4);
+    expect((await root.post(`webhooks/${id}/redeliver`)).json.redelivered).toBe(4);
+    const delivered = (await receiver.until((all) => all.length === 8)).slice(4);
+    expect(delivered.map(({ json }) => json.event.queue).sort()).toEqual([
+      "acme::hooked",
+      "beta::hooked",
+      "gamma::hooked",
+      "hooked",
+    ]);
+    expect((await root.delete(`webhooks/${id}`)).status).toBe(200);
+  });
+
+  test("the audit log gets the changes that another shard's leader has made", async () => {
+    const { namespace, leader, bystander } = await remoteShard();
+    await within(nodes[leader], namespace).post("queues/audited/pause");
+    const records = async () =>
+      (await within(nodes[bystander], namespace).get("audit-logs?subject=audited")).json.audit_logs;
+    await expect.poll(records).toMatchObject([{ namespace, path: "/api/v1/queues/audited/pause" }]);
+  });
+
+  test("a revocation ends the waiting fetches and streams of another shard", async () => {
+    const { namespace, first, leader, bystander } = await remoteShard();
+    const { headers, revoke } = await newKey(first, { namespace });
+    const { rpc, rest } = nodes[bystander];
+    await rest.with(headers).add("seen");
+    const events = rpc.worker.subscribe({ queues: ["seen"], types: ["enqueued"] }, { headers })[Symbol.asyncIterator]();
+    await events.next();
+    const frames = new Stream(nodes[leader].rpc.worker, headers);
+    onTestFinished(() => frames.cancel());
+    const ends = [
+      events.next().catch(({ code }) => code),
+      frames.ask({ queues: ["none"], workerId: "w", fetchCount: 1, waitMs: 50_000 }).catch(({ code }) => code),
+      rest.post("fetch", { queues: ["none"], timeout: 60 }, headers).then(({ status }) => status),
+    ];
+    await nodes[leader].whenFetchesWait(2);
+    await revoke(first);
+    const late = sleep(clock, 5000).then(() => "still open after 5 s");
+    expect(await Promise.race([Promise.all(ends), late])).toEqual([Code.Unauthenticated, Code.Unauthenticated, 401]);
+    expect(await enqueueAtEach(headers)).toEqual([401, 401, 401]);
+  });
+
+  test("a node that is cut off from it stops serving within 5 s, so it cannot miss a revocation for longer", async () => {
+    const { namespace, first, leader } = await remoteShard();
+    const { headers, revoke } = await newKey(first, { namespace });
+    const revoked = nodes[leader].rest.with(headers);
+    await revoked.add("due-later", { scheduled_at: new Date(clock.nowMs() + 5500).toISOString() });
+    const waiting = revoked.post("fetch", { queues: ["due-later"], timeout: 60 });
+    await nodes[leader].whenFetchesWait();
+
+    partitions.isolate([peerAddress(leader, 0)]);
+    await revoke(first);
+    await sleep(clock, 5000);
+    const calls = [waiting, revoked.post("enqueue", { queue: "too-late" }), revoked.get("queues")];
+    // A call may be rejected at once, or wait until the node has caught up.
+    await sleep(clock, 1500);
+    partitions.heal();
+    for (const { status, text } of await Promise.all(calls)) expect([401, 503], text).toContain(status);
+    await evenLeaders();
+    expect((await within(nodes[leader], namespace).get("queues")).text).not.toContain("too-late");
+  });
 });
 
-test("two nodes go on with all shards and with a reader of events when the third has stopped", async () => {
-  const reader = await new Reader(`${nodes[0].url}/api/v1/events?from=now&types=enqueued`).open();
-  // At once, so that the nodes can apply them in different orders.
-  const watched = [1, 2, 3, 4].flatMap(() => inEachShard("resumed").map((queue) => nodes[0].rest.add(queue)));
-  const unread = new Set(await Promise.all(watched));
-  const read = (await reader.until((events) => events.length >= unread.size)).slice(0, 6);
-  reader.close();
-  for (const { data } of read) unread.delete(data.job_id);
-  const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`, { idempotency_key: queue })));
+test("the other shards keep serving while one has no leader, and its calls wait for the election", async () => {
+  await evenLeaders();
+  partitions.isolate([0, 1, 2].map((node) => peerAddress(node, 2)));
+  await expect.poll(() => Promise.all([0, 1, 2].map(async (node) => (await leadersAt(node))[2]))).toEqual([-1, -1, -1]);
+  const waiting = within(nodes[0], "beta").add("patient");
+  await Promise.all(
+    nodes.flatMap((node) =>
+      ["default", "acme", "gamma"].map(async (namespace) => {
+        await within(node, namespace).add("meanwhile");
+        await complete(within(node, namespace), "meanwhile");
+      }),
+    ),
+  );
+  partitions.heal();
+  const id = await waiting;
+  expect(await complete(within(nodes[1], "beta"), "patient")).toBe(id);
+});
+
+test("the leaders are spread again after a node is lost, and after it returns", async () => {
+  const [lost] = await evenLeaders();
+  const others = [0, 1, 2].filter((node) => node !== lost);
+  const expectJobs = await addJobs("failover");
+  // The node cannot hand over its shards, as in a crash.
+  partitions.isolate([0, 1, 2, 3].map((shard) => peerAddress(lost, shard)));
+  await evenLeaders(others);
+  await expectJobs(others[0]);
+  partitions.heal();
+  await evenLeaders();
+});
+
+test("the leaders are spread again after a rolling restart", async () => {
+  const expectJobs = await addJobs("restart");
+  for (const node of [0, 1, 2]) {
+    await nodes[node].stop();
+    await start(node);
+  }
+  await evenLeaders();
+  await expectJobs(2);
+});
+
+test("two nodes that lost different shards get only those back", async () => {
+  const expectJobs = await addJobs("damage");
+  await Promise.all(nodes.map((node) => node.stop()));
+  const identities = places.flatMap(({ dir }) => [0, 1, 2, 3].map((shard) => join(dir, `shard-0${shard}`, "identity")));
+  const writtenAt = () => identities.map((file) => statSync(file).mtimeMs);
+  const before = writtenAt();
+  const damaged = [join(places[0].dir, "shard-01", "identity"), join(places[1].dir, "shard-02", "identity")];
+  for (const file of damaged) rmSync(file);
+  await Promise.all([0, 1, 2].map(start));
+  const voters = async () => {
+    const { status, nodes: members } = (await nodes[2].rest.get("cluster/status", admin)).json;
+    return [status, members.filter(({ voter }: { voter: boolean }) => voter).length];
+  };
+  await expect.poll(voters).toEqual(["healthy", 3]);
+  await evenLeaders();
+  await expectJobs(0);
+  const after = writtenAt();
+  expect(identities.filter((_, i) => after[i] !== before[i])).toEqual(damaged);
+});
+
+test("a node is removed from all shards", async () => {
+  const expectJobs = await addJobs("removal");
   await nodes[0].stop();
-  const left = nodes.slice(1);
-  await expect.poll(async () => (await led(left)).reduce((a, b) => a + b)).toBe(4);
-  for (const [n, queue] of queues.entries())
-    expect((await left[n % 2].rest.take(`kept-${queue}`, hour)).job_id).toBe(ids[n]);
-  for (const [n, idempotency_key] of queues.entries())
-    expect((await left[n % 2].rest.post("enqueue", { queue: "again", idempotency_key })).json.job_id).toBe(ids[n]);
-  for (const { url, rest } of left) {
-    const next = await new Reader(`${url}/api/v1/events?types=enqueued`, { "last-event-id": read[5].id }).open();
-    const later = await rest.add("resumed");
-    const events = await next.until((all) => all.some(({ data }) => data.job_id === later));
-    next.close();
-    expect(events.map(({ data }) => data.job_id)).toEqual(expect.arrayContaining([...unread]));
-    expect(events.every(({ id }, i) => i === 0 || Number(id) > Number(events[i - 1].id))).toBe(true);
-  }
-  const removed = await left[0].rest.call("DELETE", "cluster/nodes/a");
-  expect(removed.status).toBe(200);
-  const names = async () => (await left[0].rest.get("cluster/status")).json.nodes.map(({ id }: { id: string }) => id);
-  await expect.poll(names).toEqual(["b", "c"]);
-  for (const queue of queues) expect(await left[1].rest.add(`after-${queue}`)).toMatch(/^job_/);
-});
-
-// The last test, because from the first key on, every call needs one.
-test("namespaces, roles and keys hold in all shards and on all nodes at once", async () => {
-  const [one, other] = nodes.slice(1).map(({ rest }) => rest);
-  const admin = { "x-api-key": (await one.post("auth/keys", { name: "admin", role: "admin" })).json.api_key };
-  const done = async (path: string, body: object) => {
-    const { status, json, text } = await one.post(path, body, admin);
-    expect(status, text).toBeLessThan(300);
-    return json;
-  };
-  await done("namespaces", { name: "acme" });
-  await done("auth/roles", { name: "adder", permissions: [{ resource: "*", actions: ["*"] }] });
-  const key = await done("auth/keys", { name: "reader", role: "readonly", namespace: "acme" });
-  const names = inEachShard("acme::keyed");
-  const statuses = () =>
-    Promise.all(
-      names.map(async (queue) => (await other.post("enqueue", { queue }, { "x-api-key": key.api_key })).status),
-    );
-  expect(await statuses()).toEqual([403, 403, 403, 403]);
-  await done(`auth/keys/${key.key_hash}/roles`, { role: "adder" });
-  expect(await statuses()).toEqual([201, 201, 201, 201]);
-  expect((await one.call("DELETE", "auth/keys", { key_hash: key.key_hash }, admin)).status).toBeLessThan(300);
-  expect(await statuses()).toEqual([401, 401, 401, 401]);
+  await evenLeaders([1, 2]);
+  const root = nodes[1].rest.with(admin);
+  expect((await root.delete("cluster/nodes/a")).status).toBe(200);
+  await expect
+    .poll(async () => (await root.get("cluster/status")).json)
+    .toMatchObject({ status: "healthy", nodes: [{ id: "b" }, { id: "c" }] });
+  await expectJobs(2);
 });
