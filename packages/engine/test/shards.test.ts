@@ -50,17 +50,18 @@ function run(bench: Bench, given: CommandGiven): Uint8Array {
 
 /** Returns why a command is refused, after checking that a dry run says the same and that nothing has changed. */
 function refusalOf(bench: Bench, given: CommandGiven) {
-  bench.applyAll([]);
-  const before = bench.engine.contentDigest();
+  const untouched = Object.assign(new Bench({}, bench.nowMs), { engine: bench.replayed(), index: bench.index });
+  untouched.applyAll([]);
   const { verb, body, flags = 0, namespace = "" } = bench.looked(given);
   const dry = bench.engine.dryRun({ verb, body: body!, flags, namespace, requestHash: undefined }, bench.nowMs);
   const { refusal } = bench.apply(given);
   expect(dry).toEqual(refusal);
-  expect(bench.engine.contentDigest()).toBe(before);
+  expect(bench.engine.contentDigest()).toBe(untouched.engine.contentDigest());
   return refusal;
 }
 
-const shardsOf = (shards: number) => Array.from({ length: shards }, (_, shard) => new Bench({ shard, shards }));
+const shardsOf = (shards: number) =>
+  Array.from({ length: shards }, (_, shard) => Object.assign(new Bench({ shard, shards }), { keepLog: true }));
 const placed = (bench: Bench) => Object.fromEntries(bench.engine.namespaceShards());
 const place = (namespace: string) => ({ verb: Verb.PLACE_NAMESPACE, namespace });
 const enqueue = (job: MessageInitShape<typeof EnqueueRequestSchema>, caller?: Caller) =>

@@ -40,7 +40,7 @@ export class Replica {
   memoryElsewhere: () => number = () => 0;
   readonly level: Level;
   readonly waiters: FetchWaiters;
-  readonly longPolls: LongPolls;
+  private readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
   private readonly lookups: LookupSubmitter;
   private readonly rests: Rests;

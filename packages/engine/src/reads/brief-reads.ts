@@ -11,19 +11,6 @@ export class BriefReads extends QueueReads {
     return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
-  /** The state of each job. Undefined: it is not live. */
-  statesOfLive(ids: readonly { createdMs: number; seq40: number }[]): (number | undefined)[] {
-    return ids.map((id) => {
-      const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
-      return row < 0 ? undefined : this.state.jobs.state(row);
-    });
-  }
-
-  /** Those of these batches that the tenant can see. */
-  knownBatches(ids: readonly string[]): string[] {
-    return ids.filter((id) => this.batch(id) !== undefined);
-  }
-
   /** The lease of an active job, without reading the job. Undefined: the job is not active. */
   leaseOfLive(id: { createdMs: number; seq40: number }): LeaseRecord | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
