@@ -47,8 +47,6 @@ type BulkStartCommand struct {
 	Note string `protobuf:"bytes,9,opt,name=note,proto3" json:"note,omitempty"`
 	// The log index at that time.
 	UnchangedSinceIndex uint64 `protobuf:"varint,10,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
-	// ID of the task. Empty: the engine chooses it. The parts of a task in several shards have the same.
-	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
 	// Idempotency key of the public request.
 	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -153,13 +151,6 @@ func (x *BulkStartCommand) GetUnchangedSinceIndex() uint64 {
 		return x.UnchangedSinceIndex
 	}
 	return 0
-}
-
-func (x *BulkStartCommand) GetId() string {
-	if x != nil {
-		return x.Id
-	}
-	return ""
 }
 
 func (x *BulkStartCommand) GetRequestId() string {
@@ -686,7 +677,7 @@ var File_corvo_internal_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x86\x03\n" +
+	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xf6\x02\n" +
 	"\x10BulkStartCommand\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -698,8 +689,7 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\tspread_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
 	"\x04note\x18\t \x01(\tR\x04note\x122\n" +
 	"\x15unchanged_since_index\x18\n" +
-	" \x01(\x04R\x13unchangedSinceIndex\x12\x0e\n" +
-	"\x02id\x18\v \x01(\tR\x02id\x12\x1d\n" +
+	" \x01(\x04R\x13unchangedSinceIndex\x12\x1d\n" +
 	"\n" +
 	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"B\n" +
 	"\vBulkStarted\x12\x0e\n" +

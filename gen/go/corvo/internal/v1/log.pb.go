@@ -179,20 +179,12 @@ const (
 	Verb_VERB_SET_MEMBER Verb = 84
 	// RemoveMemberCommand.
 	Verb_VERB_REMOVE_MEMBER Verb = 85
-	// NotesCommand.
-	Verb_VERB_NOTES Verb = 86
-	// NotesDeliveredCommand.
-	Verb_VERB_NOTES_DELIVERED Verb = 87
-	// BatchPartCommand.
-	Verb_VERB_BATCH_PART Verb = 88
-	// SharedSettingsCommand.
-	Verb_VERB_SHARED_SETTINGS Verb = 89
+	// No body. Gives the namespace of the command a shard, unless it has one. Only for shard 0.
+	Verb_VERB_PLACE_NAMESPACE Verb = 86
+	// ServerSettingsCommand.
+	Verb_VERB_SERVER_SETTINGS Verb = 89
 	// PutDocumentCommand.
 	Verb_VERB_PUT_DOCUMENT Verb = 90
-	// KeyEpochCommand.
-	Verb_VERB_KEY_EPOCH Verb = 91
-	// CopyKeysCommand.
-	Verb_VERB_COPY_KEYS Verb = 92
 )
 
 // Enum value maps for Verb.
@@ -273,13 +265,9 @@ var (
 		83: "VERB_END_SESSION",
 		84: "VERB_SET_MEMBER",
 		85: "VERB_REMOVE_MEMBER",
-		86: "VERB_NOTES",
-		87: "VERB_NOTES_DELIVERED",
-		88: "VERB_BATCH_PART",
-		89: "VERB_SHARED_SETTINGS",
+		86: "VERB_PLACE_NAMESPACE",
+		89: "VERB_SERVER_SETTINGS",
 		90: "VERB_PUT_DOCUMENT",
-		91: "VERB_KEY_EPOCH",
-		92: "VERB_COPY_KEYS",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":              0,
@@ -357,13 +345,9 @@ var (
 		"VERB_END_SESSION":              83,
 		"VERB_SET_MEMBER":               84,
 		"VERB_REMOVE_MEMBER":            85,
-		"VERB_NOTES":                    86,
-		"VERB_NOTES_DELIVERED":          87,
-		"VERB_BATCH_PART":               88,
-		"VERB_SHARED_SETTINGS":          89,
+		"VERB_PLACE_NAMESPACE":          86,
+		"VERB_SERVER_SETTINGS":          89,
 		"VERB_PUT_DOCUMENT":             90,
-		"VERB_KEY_EPOCH":                91,
-		"VERB_COPY_KEYS":                92,
 	}
 )
 
@@ -392,144 +376,6 @@ func (x Verb) Number() protoreflect.EnumNumber {
 // Deprecated: Use Verb.Descriptor instead.
 func (Verb) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{0}
-}
-
-// What a note asks for.
-type NoteKind int32
-
-const (
-	// Never written.
-	NoteKind_NOTE_KIND_UNSPECIFIED NoteKind = 0
-	// Adds the job `request`. With `batch_id`, it is the callback of this batch.
-	NoteKind_NOTE_KIND_ADD_JOB NoteKind = 1
-	// The callback of the batch `batch_id` was added as this job.
-	NoteKind_NOTE_KIND_CALLBACK_ADDED NoteKind = 2
-	// A job waits for this job: say when it is completed.
-	NoteKind_NOTE_KIND_WATCH_JOB NoteKind = 3
-	// This job is completed.
-	NoteKind_NOTE_KIND_JOB_COMPLETED NoteKind = 4
-	// Nothing more joins the batch `batch_id`.
-	NoteKind_NOTE_KIND_BATCH_SEALED NoteKind = 5
-	// All members of the batch `batch_id` in the shard that writes this have ended, with these outcomes.
-	NoteKind_NOTE_KIND_PART_ENDED NoteKind = 6
-	// Takes the job `moved`.
-	NoteKind_NOTE_KIND_TAKE_JOB NoteKind = 7
-	// Takes the schedule that `request`, a PutScheduleRequest, puts. `seq` is its serial.
-	NoteKind_NOTE_KIND_TAKE_SCHEDULE NoteKind = 8
-	// Adds or changes the copy of `budget`.
-	NoteKind_NOTE_KIND_PUT_BUDGET NoteKind = 9
-	// Deletes the copy of `budget`.
-	NoteKind_NOTE_KIND_DROP_BUDGET NoteKind = 10
-	// This job has added a cost to `budget`. Without a job: the costs of today before the budget was set.
-	NoteKind_NOTE_KIND_BUDGET_SPENT NoteKind = 11
-	// With the cost of this job, `budget` has reached its daily limit.
-	NoteKind_NOTE_KIND_BUDGET_REACHED NoteKind = 12
-	// No job waits for this job any more.
-	NoteKind_NOTE_KIND_UNWATCH_JOB NoteKind = 13
-	// To the first shard: add the webhook for the callbacks of the namespace, if it has none.
-	NoteKind_NOTE_KIND_ADD_CALLBACK_WEBHOOK NoteKind = 14
-	// Adds the job `request`, the next one of a chain or one of a step, to the batch `batch_id`. It goes through the shard of that batch.
-	NoteKind_NOTE_KIND_ADD_STEP NoteKind = 15
-	// A job that the target watches is not in this shard.
-	NoteKind_NOTE_KIND_JOB_NOT_HERE NoteKind = 16
-	// A job has ended that has its unique key from a queue of the target.
-	NoteKind_NOTE_KIND_RETURN_KEY NoteKind = 17
-	// A completed job was deleted, for which the target may keep the unique key of `request`.
-	NoteKind_NOTE_KIND_DROP_KEY NoteKind = 18
-	// A finished job runs again, and asks for the unique key of `request`, whose queue is in the target.
-	NoteKind_NOTE_KIND_CLAIM_KEY NoteKind = 19
-	// The job has got that key.
-	NoteKind_NOTE_KIND_KEY_LENT NoteKind = 20
-	// A finished member of the batch `batch_id` has left its part. The batch counts its outcome from now on.
-	NoteKind_NOTE_KIND_COUNT_MEMBER NoteKind = 21
-	// A member whose outcome the batch `batch_id` counts runs again, in the part of the shard that writes this.
-	NoteKind_NOTE_KIND_MEMBER_REVIVED NoteKind = 22
-	// To the shard itself: the slot `created_ms` of the schedule with the serial `seq` has come. Its job `request` has an
-	// idempotency key, which the server compares with all shards when it brings the note.
-	NoteKind_NOTE_KIND_RUN_SLOT NoteKind = 23
-)
-
-// Enum value maps for NoteKind.
-var (
-	NoteKind_name = map[int32]string{
-		0:  "NOTE_KIND_UNSPECIFIED",
-		1:  "NOTE_KIND_ADD_JOB",
-		2:  "NOTE_KIND_CALLBACK_ADDED",
-		3:  "NOTE_KIND_WATCH_JOB",
-		4:  "NOTE_KIND_JOB_COMPLETED",
-		5:  "NOTE_KIND_BATCH_SEALED",
-		6:  "NOTE_KIND_PART_ENDED",
-		7:  "NOTE_KIND_TAKE_JOB",
-		8:  "NOTE_KIND_TAKE_SCHEDULE",
-		9:  "NOTE_KIND_PUT_BUDGET",
-		10: "NOTE_KIND_DROP_BUDGET",
-		11: "NOTE_KIND_BUDGET_SPENT",
-		12: "NOTE_KIND_BUDGET_REACHED",
-		13: "NOTE_KIND_UNWATCH_JOB",
-		14: "NOTE_KIND_ADD_CALLBACK_WEBHOOK",
-		15: "NOTE_KIND_ADD_STEP",
-		16: "NOTE_KIND_JOB_NOT_HERE",
-		17: "NOTE_KIND_RETURN_KEY",
-		18: "NOTE_KIND_DROP_KEY",
-		19: "NOTE_KIND_CLAIM_KEY",
-		20: "NOTE_KIND_KEY_LENT",
-		21: "NOTE_KIND_COUNT_MEMBER",
-		22: "NOTE_KIND_MEMBER_REVIVED",
-		23: "NOTE_KIND_RUN_SLOT",
-	}
-	NoteKind_value = map[string]int32{
-		"NOTE_KIND_UNSPECIFIED":          0,
-		"NOTE_KIND_ADD_JOB":              1,
-		"NOTE_KIND_CALLBACK_ADDED":       2,
-		"NOTE_KIND_WATCH_JOB":            3,
-		"NOTE_KIND_JOB_COMPLETED":        4,
-		"NOTE_KIND_BATCH_SEALED":         5,
-		"NOTE_KIND_PART_ENDED":           6,
-		"NOTE_KIND_TAKE_JOB":             7,
-		"NOTE_KIND_TAKE_SCHEDULE":        8,
-		"NOTE_KIND_PUT_BUDGET":           9,
-		"NOTE_KIND_DROP_BUDGET":          10,
-		"NOTE_KIND_BUDGET_SPENT":         11,
-		"NOTE_KIND_BUDGET_REACHED":       12,
-		"NOTE_KIND_UNWATCH_JOB":          13,
-		"NOTE_KIND_ADD_CALLBACK_WEBHOOK": 14,
-		"NOTE_KIND_ADD_STEP":             15,
-		"NOTE_KIND_JOB_NOT_HERE":         16,
-		"NOTE_KIND_RETURN_KEY":           17,
-		"NOTE_KIND_DROP_KEY":             18,
-		"NOTE_KIND_CLAIM_KEY":            19,
-		"NOTE_KIND_KEY_LENT":             20,
-		"NOTE_KIND_COUNT_MEMBER":         21,
-		"NOTE_KIND_MEMBER_REVIVED":       22,
-		"NOTE_KIND_RUN_SLOT":             23,
-	}
-)
-
-func (x NoteKind) Enum() *NoteKind {
-	p := new(NoteKind)
-	*p = x
-	return p
-}
-
-func (x NoteKind) String() string {
-	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
-}
-
-func (NoteKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_corvo_internal_v1_log_proto_enumTypes[1].Descriptor()
-}
-
-func (NoteKind) Type() protoreflect.EnumType {
-	return &file_corvo_internal_v1_log_proto_enumTypes[1]
-}
-
-func (x NoteKind) Number() protoreflect.EnumNumber {
-	return protoreflect.EnumNumber(x)
-}
-
-// Deprecated: Use NoteKind.Descriptor instead.
-func (NoteKind) EnumDescriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{1}
 }
 
 // Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -633,8 +479,7 @@ type Command struct {
 	Verb Verb `protobuf:"varint,1,opt,name=verb,proto3,enum=corvo.internal.v1.Verb" json:"verb,omitempty"`
 	// Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
 	// has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
-	// 64 = the server has checked in all shards that the caller can see the jobs that it depends on; 128 = another job
-	// holds the unique key of its job, in another shard.
+	// 32 = the caller is an admin of a server with several shards, and is confined to `default`.
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Namespace; empty: `default`.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -645,10 +490,7 @@ type Command struct {
 	// The public request in protobuf, as received.
 	Body []byte `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"`
 	// Queues that the caller's key is limited to, as in `SetApiKeyRequest.queue_scope`. Empty: all of its namespace.
-	QueueScope string `protobuf:"bytes,7,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
-	// With several shards, if its jobs have idempotency keys: the epoch in which these were compared with those of the
-	// other shards. In another epoch, the command is refused. 0: none.
-	KeyEpoch      uint32 `protobuf:"varint,8,opt,name=key_epoch,json=keyEpoch,proto3" json:"key_epoch,omitempty"`
+	QueueScope    string `protobuf:"bytes,7,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -732,931 +574,33 @@ func (x *Command) GetQueueScope() string {
 	return ""
 }
 
-func (x *Command) GetKeyEpoch() uint32 {
-	if x != nil {
-		return x.KeyEpoch
-	}
-	return 0
-}
-
-// Begins an epoch of idempotency keys. See `Command.key_epoch`.
-type KeyEpochCommand struct {
+// All server-wide webhooks and approval policies. Shard 0 has the originals, and this command replaces the copies in
+// another shard.
+type ServerSettingsCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its number. Refused unless it is above that of the shard.
-	Epoch         uint32 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeyEpochCommand) Reset() {
-	*x = KeyEpochCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeyEpochCommand) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeyEpochCommand) ProtoMessage() {}
-
-func (x *KeyEpochCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeyEpochCommand.ProtoReflect.Descriptor instead.
-func (*KeyEpochCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
-}
-
-func (x *KeyEpochCommand) GetEpoch() uint32 {
-	if x != nil {
-		return x.Epoch
-	}
-	return 0
-}
-
-// Idempotency keys that jobs of other shards have.
-type CopyKeysCommand struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Each one is ignored if the shard has the key until the same time or longer.
-	Keys          []*KeyCopy `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CopyKeysCommand) Reset() {
-	*x = CopyKeysCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CopyKeysCommand) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CopyKeysCommand) ProtoMessage() {}
-
-func (x *CopyKeysCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CopyKeysCommand.ProtoReflect.Descriptor instead.
-func (*CopyKeysCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *CopyKeysCommand) GetKeys() []*KeyCopy {
-	if x != nil {
-		return x.Keys
-	}
-	return nil
-}
-
-// One of them.
-type KeyCopy struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its namespace.
-	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// The key.
-	Name []byte `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Creation sequence of its job.
-	Seq uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// Creation time of its job, Unix milliseconds.
-	CreatedMs uint64 `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// When the key becomes free, Unix milliseconds.
-	UntilMs       uint64 `protobuf:"varint,5,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *KeyCopy) Reset() {
-	*x = KeyCopy{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *KeyCopy) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*KeyCopy) ProtoMessage() {}
-
-func (x *KeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use KeyCopy.ProtoReflect.Descriptor instead.
-func (*KeyCopy) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *KeyCopy) GetNamespace() string {
-	if x != nil {
-		return x.Namespace
-	}
-	return ""
-}
-
-func (x *KeyCopy) GetName() []byte {
-	if x != nil {
-		return x.Name
-	}
-	return nil
-}
-
-func (x *KeyCopy) GetSeq() uint64 {
-	if x != nil {
-		return x.Seq
-	}
-	return 0
-}
-
-func (x *KeyCopy) GetCreatedMs() uint64 {
-	if x != nil {
-		return x.CreatedMs
-	}
-	return 0
-}
-
-func (x *KeyCopy) GetUntilMs() uint64 {
-	if x != nil {
-		return x.UntilMs
-	}
-	return 0
-}
-
-// Notes of one shard for another, in order.
-type NotesCommand struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Number of the shard that wrote them.
-	Source uint32 `protobuf:"varint,1,opt,name=source,proto3" json:"source,omitempty"`
-	// Number of the first one. Notes between two shards are numbered from 1, and applied once and in order.
-	First uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
-	// Messages of the type Note.
-	Notes         [][]byte `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *NotesCommand) Reset() {
-	*x = NotesCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *NotesCommand) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*NotesCommand) ProtoMessage() {}
-
-func (x *NotesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use NotesCommand.ProtoReflect.Descriptor instead.
-func (*NotesCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
-}
-
-func (x *NotesCommand) GetSource() uint32 {
-	if x != nil {
-		return x.Source
-	}
-	return 0
-}
-
-func (x *NotesCommand) GetFirst() uint64 {
-	if x != nil {
-		return x.First
-	}
-	return 0
-}
-
-func (x *NotesCommand) GetNotes() [][]byte {
-	if x != nil {
-		return x.Notes
-	}
-	return nil
-}
-
-// Another shard has applied notes of this one.
-type NotesDeliveredCommand struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Number of the shard that has applied them.
-	Target uint32 `protobuf:"varint,1,opt,name=target,proto3" json:"target,omitempty"`
-	// Number of the last one.
-	Through       uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *NotesDeliveredCommand) Reset() {
-	*x = NotesDeliveredCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *NotesDeliveredCommand) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*NotesDeliveredCommand) ProtoMessage() {}
-
-func (x *NotesDeliveredCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use NotesDeliveredCommand.ProtoReflect.Descriptor instead.
-func (*NotesDeliveredCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *NotesDeliveredCommand) GetTarget() uint32 {
-	if x != nil {
-		return x.Target
-	}
-	return 0
-}
-
-func (x *NotesDeliveredCommand) GetThrough() uint64 {
-	if x != nil {
-		return x.Through
-	}
-	return 0
-}
-
-// An effect of one shard on another.
-type Note struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// What to do.
-	Kind NoteKind `protobuf:"varint,1,opt,name=kind,proto3,enum=corvo.internal.v1.NoteKind" json:"kind,omitempty"`
-	// Namespace in which it happens. Empty: `default`.
-	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// The job: low 40 bits of its creation sequence, as in its ID. For a new job: the whole sequence that it must have. 0: any.
-	Seq uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// Creation time, Unix milliseconds.
-	CreatedMs uint64 `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	// An EnqueueRequest.
-	Request []byte `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
-	// ID of a batch.
-	BatchId string `protobuf:"bytes,6,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
-	// Members that were completed.
-	Succeeded uint64 `protobuf:"varint,7,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	// Members that died.
-	Failed uint64 `protobuf:"varint,8,opt,name=failed,proto3" json:"failed,omitempty"`
-	// Members that were cancelled.
-	Cancelled uint64 `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
-	// Members that were deleted.
-	Deleted uint64 `protobuf:"varint,10,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// True: all shards are asked to watch the job.
-	Everywhere bool `protobuf:"varint,11,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
-	// A MovedJob. If it is a member of the batch `batch_id`, it goes through the shard of that batch.
-	Moved []byte `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
-	// A budget that concerns all shards.
-	Budget *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
-	// True: the shard that writes this knows that the batch is sealed.
-	Sealed bool `protobuf:"varint,14,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	// Members that a part of a batch has got from other shards since its last report.
-	Steps uint32 `protobuf:"varint,15,opt,name=steps,proto3" json:"steps,omitempty"`
-	// How long a unique key is kept after the end of its job. 0: it is free now.
-	KeepMs uint64 `protobuf:"varint,16,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`
-	// True: the caller of a step has a queue scope, so the job takes its idempotency key only for its queue.
-	Scoped bool `protobuf:"varint,17,opt,name=scoped,proto3" json:"scoped,omitempty"`
-	// Namespace of the batch whose member the job is. Empty: that of the note.
-	BatchNamespace string `protobuf:"bytes,18,opt,name=batch_namespace,json=batchNamespace,proto3" json:"batch_namespace,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
-}
-
-func (x *Note) Reset() {
-	*x = Note{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Note) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Note) ProtoMessage() {}
-
-func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Note.ProtoReflect.Descriptor instead.
-func (*Note) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *Note) GetKind() NoteKind {
-	if x != nil {
-		return x.Kind
-	}
-	return NoteKind_NOTE_KIND_UNSPECIFIED
-}
-
-func (x *Note) GetNamespace() string {
-	if x != nil {
-		return x.Namespace
-	}
-	return ""
-}
-
-func (x *Note) GetSeq() uint64 {
-	if x != nil {
-		return x.Seq
-	}
-	return 0
-}
-
-func (x *Note) GetCreatedMs() uint64 {
-	if x != nil {
-		return x.CreatedMs
-	}
-	return 0
-}
-
-func (x *Note) GetRequest() []byte {
-	if x != nil {
-		return x.Request
-	}
-	return nil
-}
-
-func (x *Note) GetBatchId() string {
-	if x != nil {
-		return x.BatchId
-	}
-	return ""
-}
-
-func (x *Note) GetSucceeded() uint64 {
-	if x != nil {
-		return x.Succeeded
-	}
-	return 0
-}
-
-func (x *Note) GetFailed() uint64 {
-	if x != nil {
-		return x.Failed
-	}
-	return 0
-}
-
-func (x *Note) GetCancelled() uint64 {
-	if x != nil {
-		return x.Cancelled
-	}
-	return 0
-}
-
-func (x *Note) GetDeleted() uint64 {
-	if x != nil {
-		return x.Deleted
-	}
-	return 0
-}
-
-func (x *Note) GetEverywhere() bool {
-	if x != nil {
-		return x.Everywhere
-	}
-	return false
-}
-
-func (x *Note) GetMoved() []byte {
-	if x != nil {
-		return x.Moved
-	}
-	return nil
-}
-
-func (x *Note) GetBudget() *BudgetNews {
-	if x != nil {
-		return x.Budget
-	}
-	return nil
-}
-
-func (x *Note) GetSealed() bool {
-	if x != nil {
-		return x.Sealed
-	}
-	return false
-}
-
-func (x *Note) GetSteps() uint32 {
-	if x != nil {
-		return x.Steps
-	}
-	return 0
-}
-
-func (x *Note) GetKeepMs() uint64 {
-	if x != nil {
-		return x.KeepMs
-	}
-	return 0
-}
-
-func (x *Note) GetScoped() bool {
-	if x != nil {
-		return x.Scoped
-	}
-	return false
-}
-
-func (x *Note) GetBatchNamespace() string {
-	if x != nil {
-		return x.BatchNamespace
-	}
-	return ""
-}
-
-// A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
-type BudgetNews struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its key in the engine.
-	Name []byte `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Tells it from earlier budgets with this key that were deleted.
-	Origin uint64 `protobuf:"varint,2,opt,name=origin,proto3" json:"origin,omitempty"`
-	// The UTC day of `spent_nanos`, counted from 1970.
-	Day uint32 `protobuf:"varint,3,opt,name=day,proto3" json:"day,omitempty"`
-	// The sum of that day, or a cost that is added to it.
-	SpentNanos float64 `protobuf:"fixed64,4,opt,name=spent_nanos,json=spentNanos,proto3" json:"spent_nanos,omitempty"`
-	// Limit of a day. Below 0: none.
-	DailyNanos float64 `protobuf:"fixed64,5,opt,name=daily_nanos,json=dailyNanos,proto3" json:"daily_nanos,omitempty"`
-	// Limit of a job. Below 0: none.
-	PerJobNanos float64 `protobuf:"fixed64,6,opt,name=per_job_nanos,json=perJobNanos,proto3" json:"per_job_nanos,omitempty"`
-	// Number of what happens when a limit is reached.
-	OnExceed uint32 `protobuf:"varint,7,opt,name=on_exceed,json=onExceed,proto3" json:"on_exceed,omitempty"`
-	// Number of its scope.
-	Scope uint32 `protobuf:"varint,8,opt,name=scope,proto3" json:"scope,omitempty"`
-	// Full name of the queue of the note's job.
-	Queue         string `protobuf:"bytes,9,opt,name=queue,proto3" json:"queue,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *BudgetNews) Reset() {
-	*x = BudgetNews{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *BudgetNews) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*BudgetNews) ProtoMessage() {}
-
-func (x *BudgetNews) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use BudgetNews.ProtoReflect.Descriptor instead.
-func (*BudgetNews) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *BudgetNews) GetName() []byte {
-	if x != nil {
-		return x.Name
-	}
-	return nil
-}
-
-func (x *BudgetNews) GetOrigin() uint64 {
-	if x != nil {
-		return x.Origin
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetDay() uint32 {
-	if x != nil {
-		return x.Day
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetSpentNanos() float64 {
-	if x != nil {
-		return x.SpentNanos
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetDailyNanos() float64 {
-	if x != nil {
-		return x.DailyNanos
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetPerJobNanos() float64 {
-	if x != nil {
-		return x.PerJobNanos
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetOnExceed() uint32 {
-	if x != nil {
-		return x.OnExceed
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetScope() uint32 {
-	if x != nil {
-		return x.Scope
-	}
-	return 0
-}
-
-func (x *BudgetNews) GetQueue() string {
-	if x != nil {
-		return x.Queue
-	}
-	return ""
-}
-
-// A job that goes to a queue of another shard.
-type MovedJob struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// An ArchivedJob. Its state can also be that of a live job.
-	Record []byte `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
-	// Live jobs: its timer, as the engine stores it.
-	DueMs uint64 `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
-	// Number of its priority.
-	Priority uint32 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
-	// Maximum number of attempts.
-	MaxRetries uint32 `protobuf:"varint,4,opt,name=max_retries,json=maxRetries,proto3" json:"max_retries,omitempty"`
-	// True: it was fetched, so it does not expire any more.
-	Fetched bool `protobuf:"varint,5,opt,name=fetched,proto3" json:"fetched,omitempty"`
-	// Bits that the engine stores about it.
-	Flags uint32 `protobuf:"varint,6,opt,name=flags,proto3" json:"flags,omitempty"`
-	// Its dependencies that are not completed.
-	DependsOn []string `protobuf:"bytes,7,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
-	// Number of the shard that holds its unique key, plus one. 0: it has none.
-	KeyShard uint32 `protobuf:"varint,8,opt,name=key_shard,json=keyShard,proto3" json:"key_shard,omitempty"`
-	// The state of its chain, as the engine stores it. 0: it is not the newest step of one.
-	ChainFlag uint32 `protobuf:"varint,9,opt,name=chain_flag,json=chainFlag,proto3" json:"chain_flag,omitempty"`
-	// Active jobs: a MovedLease.
-	Lease         []byte `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *MovedJob) Reset() {
-	*x = MovedJob{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *MovedJob) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*MovedJob) ProtoMessage() {}
-
-func (x *MovedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use MovedJob.ProtoReflect.Descriptor instead.
-func (*MovedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
-}
-
-func (x *MovedJob) GetRecord() []byte {
-	if x != nil {
-		return x.Record
-	}
-	return nil
-}
-
-func (x *MovedJob) GetDueMs() uint64 {
-	if x != nil {
-		return x.DueMs
-	}
-	return 0
-}
-
-func (x *MovedJob) GetPriority() uint32 {
-	if x != nil {
-		return x.Priority
-	}
-	return 0
-}
-
-func (x *MovedJob) GetMaxRetries() uint32 {
-	if x != nil {
-		return x.MaxRetries
-	}
-	return 0
-}
-
-func (x *MovedJob) GetFetched() bool {
-	if x != nil {
-		return x.Fetched
-	}
-	return false
-}
-
-func (x *MovedJob) GetFlags() uint32 {
-	if x != nil {
-		return x.Flags
-	}
-	return 0
-}
-
-func (x *MovedJob) GetDependsOn() []string {
-	if x != nil {
-		return x.DependsOn
-	}
-	return nil
-}
-
-func (x *MovedJob) GetKeyShard() uint32 {
-	if x != nil {
-		return x.KeyShard
-	}
-	return 0
-}
-
-func (x *MovedJob) GetChainFlag() uint32 {
-	if x != nil {
-		return x.ChainFlag
-	}
-	return 0
-}
-
-func (x *MovedJob) GetLease() []byte {
-	if x != nil {
-		return x.Lease
-	}
-	return nil
-}
-
-// The lease of an active job that goes to another shard. Its fence is in the record, its end in `due_ms`.
-type MovedLease struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Serving time of the shard that the job has left. Each shard has its own.
-	ServingMs uint64 `protobuf:"varint,1,opt,name=serving_ms,json=servingMs,proto3" json:"serving_ms,omitempty"`
-	// Duration that the fetch has asked for.
-	LeaseMs uint32 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	// Namespace of the worker. Empty: the job has no worker.
-	WorkerNamespace string `protobuf:"bytes,3,opt,name=worker_namespace,json=workerNamespace,proto3" json:"worker_namespace,omitempty"`
-	// ID of the worker.
-	WorkerId []byte `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// Host of the worker.
-	Hostname []byte `protobuf:"bytes,5,opt,name=hostname,proto3" json:"hostname,omitempty"`
-	// Version of its program.
-	Version []byte `protobuf:"bytes,6,opt,name=version,proto3" json:"version,omitempty"`
-	// Its last request, Unix milliseconds.
-	HeardMs       uint64 `protobuf:"varint,7,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *MovedLease) Reset() {
-	*x = MovedLease{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *MovedLease) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*MovedLease) ProtoMessage() {}
-
-func (x *MovedLease) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use MovedLease.ProtoReflect.Descriptor instead.
-func (*MovedLease) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
-}
-
-func (x *MovedLease) GetServingMs() uint64 {
-	if x != nil {
-		return x.ServingMs
-	}
-	return 0
-}
-
-func (x *MovedLease) GetLeaseMs() uint32 {
-	if x != nil {
-		return x.LeaseMs
-	}
-	return 0
-}
-
-func (x *MovedLease) GetWorkerNamespace() string {
-	if x != nil {
-		return x.WorkerNamespace
-	}
-	return ""
-}
-
-func (x *MovedLease) GetWorkerId() []byte {
-	if x != nil {
-		return x.WorkerId
-	}
-	return nil
-}
-
-func (x *MovedLease) GetHostname() []byte {
-	if x != nil {
-		return x.Hostname
-	}
-	return nil
-}
-
-func (x *MovedLease) GetVersion() []byte {
-	if x != nil {
-		return x.Version
-	}
-	return nil
-}
-
-func (x *MovedLease) GetHeardMs() uint64 {
-	if x != nil {
-		return x.HeardMs
-	}
-	return 0
-}
-
-// Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
-type BatchPartCommand struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The batch.
-	BatchId string `protobuf:"bytes,1,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
-	// Number of the other shard.
-	Shard         uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *BatchPartCommand) Reset() {
-	*x = BatchPartCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *BatchPartCommand) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*BatchPartCommand) ProtoMessage() {}
-
-func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use BatchPartCommand.ProtoReflect.Descriptor instead.
-func (*BatchPartCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
-}
-
-func (x *BatchPartCommand) GetBatchId() string {
-	if x != nil {
-		return x.BatchId
-	}
-	return ""
-}
-
-func (x *BatchPartCommand) GetShard() uint32 {
-	if x != nil {
-		return x.Shard
-	}
-	return 0
-}
-
-// Settings that every shard needs, complete and in the order of their creation. The first shard has the originals.
-type SharedSettingsCommand struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Approval policies and webhooks.
-	Settings []*SharedSetting `protobuf:"bytes,1,rep,name=settings,proto3" json:"settings,omitempty"`
-	// Never lower than in an earlier copy. 0: unknown.
+	// The policies and the webhooks, each in the order of their creation.
+	Settings []*ServerSetting `protobuf:"bytes,1,rep,name=settings,proto3" json:"settings,omitempty"`
+	// Rises with every change of the originals. A shard ignores a version below that of its copies.
 	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *SharedSettingsCommand) Reset() {
-	*x = SharedSettingsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+func (x *ServerSettingsCommand) Reset() {
+	*x = ServerSettingsCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SharedSettingsCommand) String() string {
+func (x *ServerSettingsCommand) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*SharedSettingsCommand) ProtoMessage() {}
+func (*ServerSettingsCommand) ProtoMessage() {}
 
-func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+func (x *ServerSettingsCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,61 +611,59 @@ func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use SharedSettingsCommand.ProtoReflect.Descriptor instead.
-func (*SharedSettingsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+// Deprecated: Use ServerSettingsCommand.ProtoReflect.Descriptor instead.
+func (*ServerSettingsCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *SharedSettingsCommand) GetSettings() []*SharedSetting {
+func (x *ServerSettingsCommand) GetSettings() []*ServerSetting {
 	if x != nil {
 		return x.Settings
 	}
 	return nil
 }
 
-func (x *SharedSettingsCommand) GetVersion() uint64 {
+func (x *ServerSettingsCommand) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
 	}
 	return 0
 }
 
-// One of them.
-type SharedSetting struct {
+// One server-wide webhook or approval policy.
+type ServerSetting struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Number of its kind in the engine.
+	// Its kind of entity in the engine.
 	Kind uint32 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Its serial, which is the same in all shards.
+	// The serial of the original.
 	Serial uint64 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	// Its namespace. Empty: the whole server.
-	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Its key.
-	Name []byte `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	// Its text.
-	Content []byte `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`
-	// Its byte.
-	Flag uint32 `protobuf:"varint,6,opt,name=flag,proto3" json:"flag,omitempty"`
-	// Its first number, if that is when it was created: Unix milliseconds.
-	CreatedMs     uint64 `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	// For a webhook: its ID. That of a policy follows from its serial and its creation time.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// The text of its entity: a WebhookText or a SetApprovalPolicyRequest.
+	Content []byte `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"`
+	// For a webhook: whether it is enabled.
+	Enabled bool `protobuf:"varint,5,opt,name=enabled,proto3" json:"enabled,omitempty"`
+	// For a policy: when it was created, in Unix milliseconds.
+	CreatedMs     uint64 `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *SharedSetting) Reset() {
-	*x = SharedSetting{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+func (x *ServerSetting) Reset() {
+	*x = ServerSetting{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *SharedSetting) String() string {
+func (x *ServerSetting) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*SharedSetting) ProtoMessage() {}
+func (*ServerSetting) ProtoMessage() {}
 
-func (x *SharedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+func (x *ServerSetting) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1732,54 +674,47 @@ func (x *SharedSetting) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use SharedSetting.ProtoReflect.Descriptor instead.
-func (*SharedSetting) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+// Deprecated: Use ServerSetting.ProtoReflect.Descriptor instead.
+func (*ServerSetting) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
 }
 
-func (x *SharedSetting) GetKind() uint32 {
+func (x *ServerSetting) GetKind() uint32 {
 	if x != nil {
 		return x.Kind
 	}
 	return 0
 }
 
-func (x *SharedSetting) GetSerial() uint64 {
+func (x *ServerSetting) GetSerial() uint64 {
 	if x != nil {
 		return x.Serial
 	}
 	return 0
 }
 
-func (x *SharedSetting) GetNamespace() string {
+func (x *ServerSetting) GetId() string {
 	if x != nil {
-		return x.Namespace
+		return x.Id
 	}
 	return ""
 }
 
-func (x *SharedSetting) GetName() []byte {
-	if x != nil {
-		return x.Name
-	}
-	return nil
-}
-
-func (x *SharedSetting) GetContent() []byte {
+func (x *ServerSetting) GetContent() []byte {
 	if x != nil {
 		return x.Content
 	}
 	return nil
 }
 
-func (x *SharedSetting) GetFlag() uint32 {
+func (x *ServerSetting) GetEnabled() bool {
 	if x != nil {
-		return x.Flag
+		return x.Enabled
 	}
-	return 0
+	return false
 }
 
-func (x *SharedSetting) GetCreatedMs() uint64 {
+func (x *ServerSetting) GetCreatedMs() uint64 {
 	if x != nil {
 		return x.CreatedMs
 	}
@@ -1797,7 +732,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1809,7 +744,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1822,7 +757,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -1847,7 +782,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +794,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +807,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -1907,7 +842,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1919,7 +854,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1932,7 +867,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -1953,7 +888,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +900,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +913,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1999,7 +934,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +946,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +959,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -2057,7 +992,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +1004,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +1017,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -2154,7 +1089,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +1101,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +1114,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -2238,7 +1173,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[21]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +1185,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[21]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +1198,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{21}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -2320,7 +1255,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\bcommands\x18\x04 \x03(\v2\x1a.corvo.internal.v1.CommandR\bcommands\x12,\n" +
 	"\rclock_step_ms\x18\x05 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vclockStepMs\x12/\n" +
 	"\x11free_memory_bytes\x18\x06 \x01(\x03H\x00R\x0ffreeMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
-	"\x12_free_memory_bytes\"\x85\x02\n" +
+	"\x12_free_memory_bytes\"\xe8\x01\n" +
 	"\aCommand\x12+\n" +
 	"\x04verb\x18\x01 \x01(\x0e2\x17.corvo.internal.v1.VerbR\x04verb\x12\x14\n" +
 	"\x05flags\x18\x02 \x01(\rR\x05flags\x12\x1c\n" +
@@ -2329,102 +1264,18 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\frequest_hash\x18\x05 \x01(\fR\vrequestHash\x12\x12\n" +
 	"\x04body\x18\x06 \x01(\fR\x04body\x12\x1f\n" +
 	"\vqueue_scope\x18\a \x01(\tR\n" +
-	"queueScope\x12\x1b\n" +
-	"\tkey_epoch\x18\b \x01(\rR\bkeyEpoch:\x06\x9a\xb5\x18\x02\b\x01\"/\n" +
-	"\x0fKeyEpochCommand\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\rR\x05epoch:\x06\x9a\xb5\x18\x02\b\x01\"I\n" +
-	"\x0fCopyKeysCommand\x12.\n" +
-	"\x04keys\x18\x01 \x03(\v2\x1a.corvo.internal.v1.KeyCopyR\x04keys:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x01\n" +
-	"\aKeyCopy\x12\x1c\n" +
-	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\fR\x04name\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12'\n" +
-	"\n" +
-	"created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12#\n" +
-	"\buntil_ms\x18\x05 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\auntilMs:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
-	"\fNotesCommand\x12\x16\n" +
-	"\x06source\x18\x01 \x01(\rR\x06source\x12\x14\n" +
-	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x14\n" +
-	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
-	"\x15NotesDeliveredCommand\x12\x16\n" +
-	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x04\n" +
-	"\x04Note\x12/\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
-	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12'\n" +
-	"\n" +
-	"created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x18\n" +
-	"\arequest\x18\x05 \x01(\fR\arequest\x12\x19\n" +
-	"\bbatch_id\x18\x06 \x01(\tR\abatchId\x12\x1c\n" +
-	"\tsucceeded\x18\a \x01(\x04R\tsucceeded\x12\x16\n" +
-	"\x06failed\x18\b \x01(\x04R\x06failed\x12\x1c\n" +
-	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x18\n" +
-	"\adeleted\x18\n" +
-	" \x01(\x04R\adeleted\x12\x1e\n" +
-	"\n" +
-	"everywhere\x18\v \x01(\bR\n" +
-	"everywhere\x12\x14\n" +
-	"\x05moved\x18\f \x01(\fR\x05moved\x125\n" +
-	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget\x12\x16\n" +
-	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x14\n" +
-	"\x05steps\x18\x0f \x01(\rR\x05steps\x12!\n" +
-	"\akeep_ms\x18\x10 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06keepMs\x12\x16\n" +
-	"\x06scoped\x18\x11 \x01(\bR\x06scoped\x12'\n" +
-	"\x0fbatch_namespace\x18\x12 \x01(\tR\x0ebatchNamespace:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
-	"\n" +
-	"BudgetNews\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
-	"\x06origin\x18\x02 \x01(\x04R\x06origin\x12\x10\n" +
-	"\x03day\x18\x03 \x01(\rR\x03day\x12\x1f\n" +
-	"\vspent_nanos\x18\x04 \x01(\x01R\n" +
-	"spentNanos\x12\x1f\n" +
-	"\vdaily_nanos\x18\x05 \x01(\x01R\n" +
-	"dailyNanos\x12\"\n" +
-	"\rper_job_nanos\x18\x06 \x01(\x01R\vperJobNanos\x12\x1b\n" +
-	"\ton_exceed\x18\a \x01(\rR\bonExceed\x12\x14\n" +
-	"\x05scope\x18\b \x01(\rR\x05scope\x12\x14\n" +
-	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\xa9\x02\n" +
-	"\bMovedJob\x12\x16\n" +
-	"\x06record\x18\x01 \x01(\fR\x06record\x12\x1f\n" +
-	"\x06due_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x05dueMs\x12\x1a\n" +
-	"\bpriority\x18\x03 \x01(\rR\bpriority\x12\x1f\n" +
-	"\vmax_retries\x18\x04 \x01(\rR\n" +
-	"maxRetries\x12\x18\n" +
-	"\afetched\x18\x05 \x01(\bR\afetched\x12\x14\n" +
-	"\x05flags\x18\x06 \x01(\rR\x05flags\x12\x1d\n" +
-	"\n" +
-	"depends_on\x18\a \x03(\tR\tdependsOn\x12\x1b\n" +
-	"\tkey_shard\x18\b \x01(\rR\bkeyShard\x12\x1d\n" +
-	"\n" +
-	"chain_flag\x18\t \x01(\rR\tchainFlag\x12\x14\n" +
-	"\x05lease\x18\n" +
-	" \x01(\fR\x05lease:\x06\x9a\xb5\x18\x02\b\x01\"\x85\x02\n" +
-	"\n" +
-	"MovedLease\x12'\n" +
-	"\n" +
-	"serving_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tservingMs\x12#\n" +
-	"\blease_ms\x18\x02 \x01(\rB\b\x8a\xb5\x18\x042\x02msR\aleaseMs\x12)\n" +
-	"\x10worker_namespace\x18\x03 \x01(\tR\x0fworkerNamespace\x12\x1b\n" +
-	"\tworker_id\x18\x04 \x01(\fR\bworkerId\x12\x1a\n" +
-	"\bhostname\x18\x05 \x01(\fR\bhostname\x12\x18\n" +
-	"\aversion\x18\x06 \x01(\fR\aversion\x12#\n" +
-	"\bheard_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aheardMs:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
-	"\x10BatchPartCommand\x12\x19\n" +
-	"\bbatch_id\x18\x01 \x01(\tR\abatchId\x12\x14\n" +
-	"\x05shard\x18\x02 \x01(\rR\x05shard:\x06\x9a\xb5\x18\x02\b\x01\"w\n" +
-	"\x15SharedSettingsCommand\x12<\n" +
-	"\bsettings\x18\x01 \x03(\v2 .corvo.internal.v1.SharedSettingR\bsettings\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion:\x06\x9a\xb5\x18\x02\b\x01\"\xcc\x01\n" +
-	"\rSharedSetting\x12\x12\n" +
+	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"w\n" +
+	"\x15ServerSettingsCommand\x12<\n" +
+	"\bsettings\x18\x01 \x03(\v2 .corvo.internal.v1.ServerSettingR\bsettings\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion:\x06\x9a\xb5\x18\x02\b\x01\"\xb0\x01\n" +
+	"\rServerSetting\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n" +
-	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1c\n" +
-	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\fR\x04name\x12\x18\n" +
-	"\acontent\x18\x05 \x01(\fR\acontent\x12\x12\n" +
-	"\x04flag\x18\x06 \x01(\rR\x04flag\x12'\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n" +
+	"\acontent\x18\x04 \x01(\fR\acontent\x12\x18\n" +
+	"\aenabled\x18\x05 \x01(\bR\aenabled\x12'\n" +
 	"\n" +
-	"created_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs:\x06\x9a\xb5\x18\x02\b\x01\"@\n" +
+	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs:\x06\x9a\xb5\x18\x02\b\x01\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
 	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"h\n" +
 	"\x10StateHashCommand\x12\x14\n" +
@@ -2459,7 +1310,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xfb\r\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xae\r\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fVERB_ENQUEUE\x10\x01\x12\x16\n" +
@@ -2540,41 +1391,10 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x10VERB_AUTH_SECRET\x10R\x12\x14\n" +
 	"\x10VERB_END_SESSION\x10S\x12\x13\n" +
 	"\x0fVERB_SET_MEMBER\x10T\x12\x16\n" +
-	"\x12VERB_REMOVE_MEMBER\x10U\x12\x0e\n" +
-	"\n" +
-	"VERB_NOTES\x10V\x12\x18\n" +
-	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
-	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
-	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x12\n" +
-	"\x0eVERB_KEY_EPOCH\x10[\x12\x12\n" +
-	"\x0eVERB_COPY_KEYS\x10\\*\x92\x05\n" +
-	"\bNoteKind\x12\x19\n" +
-	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
-	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
-	"\x18NOTE_KIND_CALLBACK_ADDED\x10\x02\x12\x17\n" +
-	"\x13NOTE_KIND_WATCH_JOB\x10\x03\x12\x1b\n" +
-	"\x17NOTE_KIND_JOB_COMPLETED\x10\x04\x12\x1a\n" +
-	"\x16NOTE_KIND_BATCH_SEALED\x10\x05\x12\x18\n" +
-	"\x14NOTE_KIND_PART_ENDED\x10\x06\x12\x16\n" +
-	"\x12NOTE_KIND_TAKE_JOB\x10\a\x12\x1b\n" +
-	"\x17NOTE_KIND_TAKE_SCHEDULE\x10\b\x12\x18\n" +
-	"\x14NOTE_KIND_PUT_BUDGET\x10\t\x12\x19\n" +
-	"\x15NOTE_KIND_DROP_BUDGET\x10\n" +
-	"\x12\x1a\n" +
-	"\x16NOTE_KIND_BUDGET_SPENT\x10\v\x12\x1c\n" +
-	"\x18NOTE_KIND_BUDGET_REACHED\x10\f\x12\x19\n" +
-	"\x15NOTE_KIND_UNWATCH_JOB\x10\r\x12\"\n" +
-	"\x1eNOTE_KIND_ADD_CALLBACK_WEBHOOK\x10\x0e\x12\x16\n" +
-	"\x12NOTE_KIND_ADD_STEP\x10\x0f\x12\x1a\n" +
-	"\x16NOTE_KIND_JOB_NOT_HERE\x10\x10\x12\x18\n" +
-	"\x14NOTE_KIND_RETURN_KEY\x10\x11\x12\x16\n" +
-	"\x12NOTE_KIND_DROP_KEY\x10\x12\x12\x17\n" +
-	"\x13NOTE_KIND_CLAIM_KEY\x10\x13\x12\x16\n" +
-	"\x12NOTE_KIND_KEY_LENT\x10\x14\x12\x1a\n" +
-	"\x16NOTE_KIND_COUNT_MEMBER\x10\x15\x12\x1c\n" +
-	"\x18NOTE_KIND_MEMBER_REVIVED\x10\x16\x12\x16\n" +
-	"\x12NOTE_KIND_RUN_SLOT\x10\x17B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x12VERB_REMOVE_MEMBER\x10U\x12\x18\n" +
+	"\x14VERB_PLACE_NAMESPACE\x10V\x12\x18\n" +
+	"\x14VERB_SERVER_SETTINGS\x10Y\x12\x15\n" +
+	"\x11VERB_PUT_DOCUMENT\x10ZB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -2588,49 +1408,35 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_log_proto_rawDescData
 }
 
-var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(Verb)(0),                     // 0: corvo.internal.v1.Verb
-	(NoteKind)(0),                 // 1: corvo.internal.v1.NoteKind
-	(*LogEntry)(nil),              // 2: corvo.internal.v1.LogEntry
-	(*Command)(nil),               // 3: corvo.internal.v1.Command
-	(*KeyEpochCommand)(nil),       // 4: corvo.internal.v1.KeyEpochCommand
-	(*CopyKeysCommand)(nil),       // 5: corvo.internal.v1.CopyKeysCommand
-	(*KeyCopy)(nil),               // 6: corvo.internal.v1.KeyCopy
-	(*NotesCommand)(nil),          // 7: corvo.internal.v1.NotesCommand
-	(*NotesDeliveredCommand)(nil), // 8: corvo.internal.v1.NotesDeliveredCommand
-	(*Note)(nil),                  // 9: corvo.internal.v1.Note
-	(*BudgetNews)(nil),            // 10: corvo.internal.v1.BudgetNews
-	(*MovedJob)(nil),              // 11: corvo.internal.v1.MovedJob
-	(*MovedLease)(nil),            // 12: corvo.internal.v1.MovedLease
-	(*BatchPartCommand)(nil),      // 13: corvo.internal.v1.BatchPartCommand
-	(*SharedSettingsCommand)(nil), // 14: corvo.internal.v1.SharedSettingsCommand
-	(*SharedSetting)(nil),         // 15: corvo.internal.v1.SharedSetting
-	(*LeadershipCommand)(nil),     // 16: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),      // 17: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 18: corvo.internal.v1.PurgeCommand
-	(*ScheduleSlotsCommand)(nil),  // 19: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 20: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 21: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 22: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),       // 23: corvo.internal.v1.FinishedJobFact
+	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
+	(*Command)(nil),               // 2: corvo.internal.v1.Command
+	(*ServerSettingsCommand)(nil), // 3: corvo.internal.v1.ServerSettingsCommand
+	(*ServerSetting)(nil),         // 4: corvo.internal.v1.ServerSetting
+	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
+	(*StateHashCommand)(nil),      // 6: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 7: corvo.internal.v1.PurgeCommand
+	(*ScheduleSlotsCommand)(nil),  // 8: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 9: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 10: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 11: corvo.internal.v1.FinishedJobCommand
+	(*FinishedJobFact)(nil),       // 12: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
-	3,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
+	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	0,  // 1: corvo.internal.v1.Command.verb:type_name -> corvo.internal.v1.Verb
-	6,  // 2: corvo.internal.v1.CopyKeysCommand.keys:type_name -> corvo.internal.v1.KeyCopy
-	1,  // 3: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
-	10, // 4: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
-	15, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
-	21, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	20, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	23, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	4,  // 2: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
+	10, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	9,  // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	12, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	6,  // [6:6] is the sub-list for method output_type
+	6,  // [6:6] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }
@@ -2644,8 +1450,8 @@ func file_corvo_internal_v1_log_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   22,
+			NumEnums:      1,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

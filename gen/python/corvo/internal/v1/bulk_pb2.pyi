@@ -19,7 +19,6 @@ class BulkStartCommand(_message.Message):
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
-    ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
@@ -31,9 +30,8 @@ class BulkStartCommand(_message.Message):
     spread_ms: int
     note: str
     unchanged_since_index: int
-    id: str
     request_id: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., id: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkStarted(_message.Message):
     __slots__ = ()

@@ -85,40 +85,9 @@ class Verb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     VERB_END_SESSION: _ClassVar[Verb]
     VERB_SET_MEMBER: _ClassVar[Verb]
     VERB_REMOVE_MEMBER: _ClassVar[Verb]
-    VERB_NOTES: _ClassVar[Verb]
-    VERB_NOTES_DELIVERED: _ClassVar[Verb]
-    VERB_BATCH_PART: _ClassVar[Verb]
-    VERB_SHARED_SETTINGS: _ClassVar[Verb]
+    VERB_PLACE_NAMESPACE: _ClassVar[Verb]
+    VERB_SERVER_SETTINGS: _ClassVar[Verb]
     VERB_PUT_DOCUMENT: _ClassVar[Verb]
-    VERB_KEY_EPOCH: _ClassVar[Verb]
-    VERB_COPY_KEYS: _ClassVar[Verb]
-
-class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
-    __slots__ = ()
-    NOTE_KIND_UNSPECIFIED: _ClassVar[NoteKind]
-    NOTE_KIND_ADD_JOB: _ClassVar[NoteKind]
-    NOTE_KIND_CALLBACK_ADDED: _ClassVar[NoteKind]
-    NOTE_KIND_WATCH_JOB: _ClassVar[NoteKind]
-    NOTE_KIND_JOB_COMPLETED: _ClassVar[NoteKind]
-    NOTE_KIND_BATCH_SEALED: _ClassVar[NoteKind]
-    NOTE_KIND_PART_ENDED: _ClassVar[NoteKind]
-    NOTE_KIND_TAKE_JOB: _ClassVar[NoteKind]
-    NOTE_KIND_TAKE_SCHEDULE: _ClassVar[NoteKind]
-    NOTE_KIND_PUT_BUDGET: _ClassVar[NoteKind]
-    NOTE_KIND_DROP_BUDGET: _ClassVar[NoteKind]
-    NOTE_KIND_BUDGET_SPENT: _ClassVar[NoteKind]
-    NOTE_KIND_BUDGET_REACHED: _ClassVar[NoteKind]
-    NOTE_KIND_UNWATCH_JOB: _ClassVar[NoteKind]
-    NOTE_KIND_ADD_CALLBACK_WEBHOOK: _ClassVar[NoteKind]
-    NOTE_KIND_ADD_STEP: _ClassVar[NoteKind]
-    NOTE_KIND_JOB_NOT_HERE: _ClassVar[NoteKind]
-    NOTE_KIND_RETURN_KEY: _ClassVar[NoteKind]
-    NOTE_KIND_DROP_KEY: _ClassVar[NoteKind]
-    NOTE_KIND_CLAIM_KEY: _ClassVar[NoteKind]
-    NOTE_KIND_KEY_LENT: _ClassVar[NoteKind]
-    NOTE_KIND_COUNT_MEMBER: _ClassVar[NoteKind]
-    NOTE_KIND_MEMBER_REVIVED: _ClassVar[NoteKind]
-    NOTE_KIND_RUN_SLOT: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -194,37 +163,9 @@ VERB_AUTH_SECRET: Verb
 VERB_END_SESSION: Verb
 VERB_SET_MEMBER: Verb
 VERB_REMOVE_MEMBER: Verb
-VERB_NOTES: Verb
-VERB_NOTES_DELIVERED: Verb
-VERB_BATCH_PART: Verb
-VERB_SHARED_SETTINGS: Verb
+VERB_PLACE_NAMESPACE: Verb
+VERB_SERVER_SETTINGS: Verb
 VERB_PUT_DOCUMENT: Verb
-VERB_KEY_EPOCH: Verb
-VERB_COPY_KEYS: Verb
-NOTE_KIND_UNSPECIFIED: NoteKind
-NOTE_KIND_ADD_JOB: NoteKind
-NOTE_KIND_CALLBACK_ADDED: NoteKind
-NOTE_KIND_WATCH_JOB: NoteKind
-NOTE_KIND_JOB_COMPLETED: NoteKind
-NOTE_KIND_BATCH_SEALED: NoteKind
-NOTE_KIND_PART_ENDED: NoteKind
-NOTE_KIND_TAKE_JOB: NoteKind
-NOTE_KIND_TAKE_SCHEDULE: NoteKind
-NOTE_KIND_PUT_BUDGET: NoteKind
-NOTE_KIND_DROP_BUDGET: NoteKind
-NOTE_KIND_BUDGET_SPENT: NoteKind
-NOTE_KIND_BUDGET_REACHED: NoteKind
-NOTE_KIND_UNWATCH_JOB: NoteKind
-NOTE_KIND_ADD_CALLBACK_WEBHOOK: NoteKind
-NOTE_KIND_ADD_STEP: NoteKind
-NOTE_KIND_JOB_NOT_HERE: NoteKind
-NOTE_KIND_RETURN_KEY: NoteKind
-NOTE_KIND_DROP_KEY: NoteKind
-NOTE_KIND_CLAIM_KEY: NoteKind
-NOTE_KIND_KEY_LENT: NoteKind
-NOTE_KIND_COUNT_MEMBER: NoteKind
-NOTE_KIND_MEMBER_REVIVED: NoteKind
-NOTE_KIND_RUN_SLOT: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -251,7 +192,6 @@ class Command(_message.Message):
     REQUEST_HASH_FIELD_NUMBER: _ClassVar[int]
     BODY_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SCOPE_FIELD_NUMBER: _ClassVar[int]
-    KEY_EPOCH_FIELD_NUMBER: _ClassVar[int]
     verb: Verb
     flags: int
     namespace: str
@@ -259,190 +199,31 @@ class Command(_message.Message):
     request_hash: bytes
     body: bytes
     queue_scope: str
-    key_epoch: int
-    def __init__(self, verb: _Optional[_Union[Verb, str]] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ..., key_epoch: _Optional[int] = ...) -> None: ...
+    def __init__(self, verb: _Optional[_Union[Verb, str]] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ...) -> None: ...
 
-class KeyEpochCommand(_message.Message):
-    __slots__ = ()
-    EPOCH_FIELD_NUMBER: _ClassVar[int]
-    epoch: int
-    def __init__(self, epoch: _Optional[int] = ...) -> None: ...
-
-class CopyKeysCommand(_message.Message):
-    __slots__ = ()
-    KEYS_FIELD_NUMBER: _ClassVar[int]
-    keys: _containers.RepeatedCompositeFieldContainer[KeyCopy]
-    def __init__(self, keys: _Optional[_Iterable[_Union[KeyCopy, _Mapping]]] = ...) -> None: ...
-
-class KeyCopy(_message.Message):
-    __slots__ = ()
-    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    SEQ_FIELD_NUMBER: _ClassVar[int]
-    CREATED_MS_FIELD_NUMBER: _ClassVar[int]
-    UNTIL_MS_FIELD_NUMBER: _ClassVar[int]
-    namespace: str
-    name: bytes
-    seq: int
-    created_ms: int
-    until_ms: int
-    def __init__(self, namespace: _Optional[str] = ..., name: _Optional[bytes] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., until_ms: _Optional[int] = ...) -> None: ...
-
-class NotesCommand(_message.Message):
-    __slots__ = ()
-    SOURCE_FIELD_NUMBER: _ClassVar[int]
-    FIRST_FIELD_NUMBER: _ClassVar[int]
-    NOTES_FIELD_NUMBER: _ClassVar[int]
-    source: int
-    first: int
-    notes: _containers.RepeatedScalarFieldContainer[bytes]
-    def __init__(self, source: _Optional[int] = ..., first: _Optional[int] = ..., notes: _Optional[_Iterable[bytes]] = ...) -> None: ...
-
-class NotesDeliveredCommand(_message.Message):
-    __slots__ = ()
-    TARGET_FIELD_NUMBER: _ClassVar[int]
-    THROUGH_FIELD_NUMBER: _ClassVar[int]
-    target: int
-    through: int
-    def __init__(self, target: _Optional[int] = ..., through: _Optional[int] = ...) -> None: ...
-
-class Note(_message.Message):
-    __slots__ = ()
-    KIND_FIELD_NUMBER: _ClassVar[int]
-    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
-    SEQ_FIELD_NUMBER: _ClassVar[int]
-    CREATED_MS_FIELD_NUMBER: _ClassVar[int]
-    REQUEST_FIELD_NUMBER: _ClassVar[int]
-    BATCH_ID_FIELD_NUMBER: _ClassVar[int]
-    SUCCEEDED_FIELD_NUMBER: _ClassVar[int]
-    FAILED_FIELD_NUMBER: _ClassVar[int]
-    CANCELLED_FIELD_NUMBER: _ClassVar[int]
-    DELETED_FIELD_NUMBER: _ClassVar[int]
-    EVERYWHERE_FIELD_NUMBER: _ClassVar[int]
-    MOVED_FIELD_NUMBER: _ClassVar[int]
-    BUDGET_FIELD_NUMBER: _ClassVar[int]
-    SEALED_FIELD_NUMBER: _ClassVar[int]
-    STEPS_FIELD_NUMBER: _ClassVar[int]
-    KEEP_MS_FIELD_NUMBER: _ClassVar[int]
-    SCOPED_FIELD_NUMBER: _ClassVar[int]
-    BATCH_NAMESPACE_FIELD_NUMBER: _ClassVar[int]
-    kind: NoteKind
-    namespace: str
-    seq: int
-    created_ms: int
-    request: bytes
-    batch_id: str
-    succeeded: int
-    failed: int
-    cancelled: int
-    deleted: int
-    everywhere: bool
-    moved: bytes
-    budget: BudgetNews
-    sealed: bool
-    steps: int
-    keep_ms: int
-    scoped: bool
-    batch_namespace: str
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ..., scoped: _Optional[bool] = ..., batch_namespace: _Optional[str] = ...) -> None: ...
-
-class BudgetNews(_message.Message):
-    __slots__ = ()
-    NAME_FIELD_NUMBER: _ClassVar[int]
-    ORIGIN_FIELD_NUMBER: _ClassVar[int]
-    DAY_FIELD_NUMBER: _ClassVar[int]
-    SPENT_NANOS_FIELD_NUMBER: _ClassVar[int]
-    DAILY_NANOS_FIELD_NUMBER: _ClassVar[int]
-    PER_JOB_NANOS_FIELD_NUMBER: _ClassVar[int]
-    ON_EXCEED_FIELD_NUMBER: _ClassVar[int]
-    SCOPE_FIELD_NUMBER: _ClassVar[int]
-    QUEUE_FIELD_NUMBER: _ClassVar[int]
-    name: bytes
-    origin: int
-    day: int
-    spent_nanos: float
-    daily_nanos: float
-    per_job_nanos: float
-    on_exceed: int
-    scope: int
-    queue: str
-    def __init__(self, name: _Optional[bytes] = ..., origin: _Optional[int] = ..., day: _Optional[int] = ..., spent_nanos: _Optional[float] = ..., daily_nanos: _Optional[float] = ..., per_job_nanos: _Optional[float] = ..., on_exceed: _Optional[int] = ..., scope: _Optional[int] = ..., queue: _Optional[str] = ...) -> None: ...
-
-class MovedJob(_message.Message):
-    __slots__ = ()
-    RECORD_FIELD_NUMBER: _ClassVar[int]
-    DUE_MS_FIELD_NUMBER: _ClassVar[int]
-    PRIORITY_FIELD_NUMBER: _ClassVar[int]
-    MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
-    FETCHED_FIELD_NUMBER: _ClassVar[int]
-    FLAGS_FIELD_NUMBER: _ClassVar[int]
-    DEPENDS_ON_FIELD_NUMBER: _ClassVar[int]
-    KEY_SHARD_FIELD_NUMBER: _ClassVar[int]
-    CHAIN_FLAG_FIELD_NUMBER: _ClassVar[int]
-    LEASE_FIELD_NUMBER: _ClassVar[int]
-    record: bytes
-    due_ms: int
-    priority: int
-    max_retries: int
-    fetched: bool
-    flags: int
-    depends_on: _containers.RepeatedScalarFieldContainer[str]
-    key_shard: int
-    chain_flag: int
-    lease: bytes
-    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ..., depends_on: _Optional[_Iterable[str]] = ..., key_shard: _Optional[int] = ..., chain_flag: _Optional[int] = ..., lease: _Optional[bytes] = ...) -> None: ...
-
-class MovedLease(_message.Message):
-    __slots__ = ()
-    SERVING_MS_FIELD_NUMBER: _ClassVar[int]
-    LEASE_MS_FIELD_NUMBER: _ClassVar[int]
-    WORKER_NAMESPACE_FIELD_NUMBER: _ClassVar[int]
-    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
-    HOSTNAME_FIELD_NUMBER: _ClassVar[int]
-    VERSION_FIELD_NUMBER: _ClassVar[int]
-    HEARD_MS_FIELD_NUMBER: _ClassVar[int]
-    serving_ms: int
-    lease_ms: int
-    worker_namespace: str
-    worker_id: bytes
-    hostname: bytes
-    version: bytes
-    heard_ms: int
-    def __init__(self, serving_ms: _Optional[int] = ..., lease_ms: _Optional[int] = ..., worker_namespace: _Optional[str] = ..., worker_id: _Optional[bytes] = ..., hostname: _Optional[bytes] = ..., version: _Optional[bytes] = ..., heard_ms: _Optional[int] = ...) -> None: ...
-
-class BatchPartCommand(_message.Message):
-    __slots__ = ()
-    BATCH_ID_FIELD_NUMBER: _ClassVar[int]
-    SHARD_FIELD_NUMBER: _ClassVar[int]
-    batch_id: str
-    shard: int
-    def __init__(self, batch_id: _Optional[str] = ..., shard: _Optional[int] = ...) -> None: ...
-
-class SharedSettingsCommand(_message.Message):
+class ServerSettingsCommand(_message.Message):
     __slots__ = ()
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
-    settings: _containers.RepeatedCompositeFieldContainer[SharedSetting]
+    settings: _containers.RepeatedCompositeFieldContainer[ServerSetting]
     version: int
-    def __init__(self, settings: _Optional[_Iterable[_Union[SharedSetting, _Mapping]]] = ..., version: _Optional[int] = ...) -> None: ...
+    def __init__(self, settings: _Optional[_Iterable[_Union[ServerSetting, _Mapping]]] = ..., version: _Optional[int] = ...) -> None: ...
 
-class SharedSetting(_message.Message):
+class ServerSetting(_message.Message):
     __slots__ = ()
     KIND_FIELD_NUMBER: _ClassVar[int]
     SERIAL_FIELD_NUMBER: _ClassVar[int]
-    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
-    NAME_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
     CONTENT_FIELD_NUMBER: _ClassVar[int]
-    FLAG_FIELD_NUMBER: _ClassVar[int]
+    ENABLED_FIELD_NUMBER: _ClassVar[int]
     CREATED_MS_FIELD_NUMBER: _ClassVar[int]
     kind: int
     serial: int
-    namespace: str
-    name: bytes
+    id: str
     content: bytes
-    flag: int
+    enabled: bool
     created_ms: int
-    def __init__(self, kind: _Optional[int] = ..., serial: _Optional[int] = ..., namespace: _Optional[str] = ..., name: _Optional[bytes] = ..., content: _Optional[bytes] = ..., flag: _Optional[int] = ..., created_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, kind: _Optional[int] = ..., serial: _Optional[int] = ..., id: _Optional[str] = ..., content: _Optional[bytes] = ..., enabled: _Optional[bool] = ..., created_ms: _Optional[int] = ...) -> None: ...
 
 class LeadershipCommand(_message.Message):
     __slots__ = ()
