@@ -1,5 +1,8 @@
 import type { Clock } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
+import type { ArchiveStore } from "@corvo/storage";
 import type { ClientNames } from "@corvo/transport";
+import type { View } from "@corvo/view";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
@@ -21,35 +24,51 @@ import { RecentTimes } from "./metrics/recent-times.js";
 import type { StreamCounters } from "./native/lifecycle.js";
 import { type OpenLimits, openLimits } from "./open-limits.js";
 import { ReadTurns } from "./read-turns.js";
-import { type AsOne, asOne } from "./shards/as-one.js";
-import type { ArchiveAccess, ReplicaAccess, ViewAccess } from "./shards/interfaces.js";
+import { DependentCluster, FirstShardCopy } from "./shards/first-shard.js";
+import { ShardLoads } from "./shards/loads.js";
+import { NamespaceShards } from "./shards/namespaces.js";
 import type { Shards } from "./shards/open.js";
+import { ServerSettings } from "./shards/server-settings.js";
+import { type Shard, sumOver } from "./shards/shard.js";
+import { spreadLeaders } from "./shards/spread.js";
 import type { ServerOptions } from "./startup/options.js";
 import { WorkerOrders } from "./workers/worker-orders.js";
 import { WorkerRegistry } from "./workers/worker-registry.js";
 
-/** The data of this server, with everything that its services share. */
-export interface Group {
+/** What the services of one shard use: the shard's own data, and what all shards of the server share. */
+export interface Group extends SharedParts {
+  readonly shard: Shard;
+  readonly archive: ArchiveStore;
+  readonly replica: Replica;
+  readonly view: View | undefined;
+  /** Sends events to their subscribers. */
+  readonly events: EventHub;
+  /** Decides which node serves a request of this shard. Undefined: this node cannot have any others. */
+  readonly cluster?: Cluster;
+  readonly indexWaits: IndexWaits;
+  /** Connected workers, with their reported data. */
+  readonly workers: WorkerRegistry;
+  /** Orders of operators to workers. */
+  readonly workerOrders: WorkerOrders;
+  /** Call it after each entry that the shard has applied. */
+  applied(): void;
+}
+
+/** The group of each shard, by its number. */
+export type Groups = readonly Group[];
+
+/** What exists once in a server. */
+export interface SharedParts {
   readonly options: ServerOptions;
   readonly log: Log;
   /** The source of all timers and durations. For the time that jobs see, use `nowMs`. */
   readonly clock: Clock;
   readonly shards: Shards;
-  /** Those of the only shard, or of all as one. */
-  readonly archive: ArchiveAccess;
-  readonly replica: ReplicaAccess;
-  readonly view: ViewAccess | undefined;
-  /** Call it after each entry that a shard has applied, before its events are read. */
-  applied(shard: number): void;
-  /** Stops the delivery of notes between shards until the result is called. */
-  holdNotes(): Promise<() => void>;
+  readonly namespaces: NamespaceShards;
+  readonly serverSettings: ServerSettings;
   /** Events per second of each shard, over about the last 10 s. Empty: there is only one. */
   shardLoads(): readonly number[];
-  /** Sends events to their subscribers. */
-  readonly events: EventHub;
-  /** Decides which member serves a request. Undefined: this node cannot have any others. */
-  readonly cluster?: Cluster;
-  /** Its first shard, for what concerns the members themselves. */
+  /** This node in the Raft group of shard 0, for what concerns the nodes themselves. */
   readonly membership?: Membership;
   /** What each node has reported about itself. */
   readonly reports: NodeReports;
@@ -68,11 +87,6 @@ export interface Group {
   readonly open: OpenLimits;
   readonly admin: AdminShared;
   readonly readTurns: ReadTurns;
-  readonly indexWaits: IndexWaits;
-  /** Connected workers, with their reported data. */
-  readonly workers: WorkerRegistry;
-  /** Orders of operators to workers. */
-  readonly workerOrders: WorkerOrders;
   /** Counters of all lifecycle streams. */
   readonly streams: StreamCounters;
   /** Time in Unix milliseconds, as keys, budgets and schedules see it. Only tests have another than the real one. */
@@ -82,7 +96,6 @@ export interface Group {
    * resolves.
    */
   restored(): Promise<void>;
-  close(): void;
 }
 
 export interface GroupOptions {
@@ -92,65 +105,90 @@ export interface GroupOptions {
   restored: () => Promise<void>;
 }
 
-export async function openGroup({ shards, options, log, restored }: GroupOptions): Promise<Group> {
-  const [{ membership }] = shards;
+export async function openGroups(given: GroupOptions): Promise<{ groups: Groups; close(): void }> {
+  const { shards, options, log, restored } = given;
+  const [first] = shards;
+  const { membership } = first;
   const { clock } = options;
-  const all = await asOne(shards, options, log);
-  try {
-    const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = all;
-    const clientNames = limitNames(options.trustedProxies);
-    const workers = new WorkerRegistry(() => clock.nowMs());
-    const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
-    reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
-    const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
-    const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);
-    const guard = createGuard(all, options, log, { ssoSinceMs, signingKeys });
+  const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
+  const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);
+
+  const isSharded = shards.length > 1;
+  const engines = shards.map(({ replica }) => replica.engine);
+  const firstCopy = isSharded && membership ? new FirstShardCopy(membership) : undefined;
+  const spreading = firstCopy && spreadLeaders(membership!.inAllShards, log, clock);
+  const loads = isSharded
+    ? new ShardLoads(
+        engines.map(({ events }) => events),
+        clock,
+      )
+    : undefined;
+  const dependent = shards.map((shard) =>
+    firstCopy && shard !== first ? new DependentCluster(shard.membership!, firstCopy) : undefined,
+  );
+  const namespaces = new NamespaceShards(shards, firstCopy);
+
+  const clientNames = limitNames(options.trustedProxies);
+  const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
+  reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
+  const guard = createGuard(first, options, log, {
+    ssoSinceMs,
+    signingKeys,
+    mayBeRevoked: (who) => dependent[namespaces.shardOfCaller(who)]?.hasOutdatedKeys === true,
+  });
+  const codeqMetrics = new CodeqMetrics(engines);
+  const shared: SharedParts = {
+    options,
+    log,
+    clock,
+    shards,
+    namespaces,
+    serverSettings: new ServerSettings(shards, clock),
+    shardLoads: () => loads?.perSecond ?? [],
+    membership,
+    reports,
+    commitTimes: new RecentTimes(),
+    codeq: new CodeqAccess(options.codeq, nowOf(options), guard, codeqMetrics),
+    codeqMetrics,
+    codeqMemory: new CodeqMemory(clientNames),
+    artifactSpace: new ArtifactSpace(
+      options.codeq.localArtifactsDir || `${options.dataDir}/artifacts`,
+      first.stores.identity.clusterId,
+      () => sumOver(shards, ({ raft }) => raft.term),
+    ),
+    guard,
+    clientNames,
+    open: openLimits(options, clientNames),
+    admin: new AdminShared(clientNames),
+    readTurns: new ReadTurns(clientNames, clock),
+    streams: { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 },
+    nowMs: nowOf(options),
+    restored,
+  };
+
+  const groups = shards.map((shard): Group => {
+    const { replica, archive, view } = shard;
+    const events = new EventHub(replica.engine.events, clock);
     const indexWaits = new IndexWaits(replica.engine, clock);
-    const codeqMetrics = new CodeqMetrics(replica);
+    const workers = new WorkerRegistry(() => clock.nowMs());
     return {
-      options,
-      log,
-      clock,
-      shards,
-      archive,
-      replica,
-      view,
-      applied(shard) {
-        applied(shard);
-        indexWaits.applied();
-      },
-      holdNotes,
-      shardLoads,
-      events: new EventHub(replica.engine.events, clock),
-      cluster,
-      membership,
-      reports,
-      commitTimes: new RecentTimes(),
-      codeq: new CodeqAccess(options.codeq, nowOf(options), guard, codeqMetrics),
-      codeqMetrics,
-      codeqMemory: new CodeqMemory(clientNames),
-      artifactSpace: new ArtifactSpace(
-        options.codeq.localArtifactsDir || `${options.dataDir}/artifacts`,
-        shards[0].stores.identity.clusterId,
-        () => shards[0].raft.term,
-      ),
-      guard,
-      clientNames,
-      open: openLimits(options, clientNames),
-      admin: new AdminShared(clientNames),
-      readTurns: new ReadTurns(clientNames, clock),
-      indexWaits,
-      workers,
+      ...shared,
+      ...{ shard, replica, archive, view, events, indexWaits, workers },
+      cluster: dependent[shard.number] ?? shard.membership,
       workerOrders: new WorkerOrders(replica, workers),
-      streams: { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 },
-      nowMs: nowOf(options),
-      restored,
-      close: stop,
+      applied() {
+        if (shard === first) firstCopy?.applied();
+        shared.serverSettings.applied();
+        indexWaits.applied();
+        events.notify();
+        guard.directory.refresh();
+      },
     };
-  } catch (cause) {
-    all.stop();
-    throw cause;
-  }
+  });
+  const close = (): void => {
+    for (const part of [spreading, firstCopy, loads]) void part?.close();
+  };
+  return { groups, close };
 }
 
 function nowOf({ virtualClock, clock }: ServerOptions): () => number {
@@ -158,21 +196,18 @@ function nowOf({ virtualClock, clock }: ServerOptions): () => number {
 }
 
 function createGuard(
-  { replica, atLeader, cluster }: AsOne,
+  { replica, relay }: Shard,
   options: ServerOptions,
   log: Log,
-  sessions: Pick<GuardOptions, "ssoSinceMs" | "signingKeys">,
+  more: Pick<GuardOptions, "ssoSinceMs" | "signingKeys" | "mayBeRevoked">,
 ): Guard {
   return new Guard({
-    replica,
-    auditTo: {
-      submit: (...given) => atLeader.submit(...given),
-      hasLeader: () => !cluster?.hasPeers || cluster.leader !== undefined,
-    },
+    engine: replica.engine,
+    auditTo: relay,
     clock: options.clock,
     adminPassword: options.adminPassword,
     sso: options.sso,
-    ...sessions,
+    ...more,
     limits: options.rateLimits,
     trustedProxies: options.trustedProxies,
     protectedMode: options.insecureOpen ? undefined : new ProtectedMode(options.trustedProxies, options.corsOrigins),

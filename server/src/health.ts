@@ -1,3 +1,4 @@
+import { groupFacts } from "./cluster/group-facts.js";
 import type { Group } from "./group.js";
 import { freeBytesOf } from "./startup/free-space.js";
 
@@ -11,7 +12,7 @@ export type Observed = Pick<Group, "replica" | "membership" | "options">;
 export type NodeStatus = "starting" | "no_leader" | "copying" | "read_only" | "degraded" | "healthy";
 
 export function nodeStatus({ replica, membership }: Pick<Group, "replica" | "membership">): NodeStatus {
-  const groups = membership?.inAllShards.map((one) => one.facts()) ?? [];
+  const groups = membership?.inAllShards.map(groupFacts) ?? [];
   if (groups.some(({ receivesCopy }) => receivesCopy)) return "copying";
   if (!replica.serving && !membership?.hasPeers) return "starting";
   if (!replica.serving && membership?.leader === undefined) return "no_leader";
@@ -33,13 +34,13 @@ export function whyNotReady(group: Pick<Group, "replica" | "membership">): strin
       return noRoom(group) ?? "the node is getting its data from the leader";
   }
   if (group.membership?.isForming) return "the cluster waits for the nodes of --expect";
-  if (group.membership?.inAllShards.some((one) => one.facts().isBehind)) return "the node is behind the leader";
+  if (group.membership?.inAllShards.some((one) => one.isBehind)) return "the node is behind the leader";
   return undefined;
 }
 
 /** Why this node cannot take a copy of the leader's data. */
 const noRoom = ({ membership }: Pick<Group, "membership">): string | undefined =>
-  membership?.inAllShards.map((one) => one.facts().noRoom).find((why) => why !== undefined);
+  membership?.inAllShards.map((one) => one.copies?.noRoom).find((why) => why !== undefined);
 
 /**
  * Response of `/healthz`, always with status 200. `status` is only `ok` while storage accepts writes. `disk_full`

@@ -1,5 +1,6 @@
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
 import type { Clock } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import {
   errorText,
   type NodeRequest as IncomingMessage,
@@ -11,33 +12,34 @@ import {
   type NodeResponse as ServerResponse,
   serverTiming,
 } from "@corvo/transport";
-import { httpAccess } from "./auth/http-access.js";
+import { bulkProgressRoute, eventsRoute, httpAccess } from "./auth/http-access.js";
 import { eventViewOf } from "./auth/names.js";
-import type { Principal } from "./auth/principal.js";
+import { confined, type Principal } from "./auth/principal.js";
 import { progressTask, serveBulkProgress } from "./bulk/sse.js";
 import type { Membership } from "./cluster/membership.js";
 import type { CodeqMetrics } from "./codeq/metrics.js";
 import { type Dashboard, isPage } from "./dashboard.js";
-import type { EventHub } from "./events/event-hub.js";
 import { serveEvents } from "./events/sse.js";
+import type { Groups } from "./group.js";
 import { health, whyNotReady } from "./health.js";
 import type { Guard } from "./interceptors/authorize.js";
 import type { Metrics } from "./metrics/metrics.js";
 import type { OpenLimits } from "./open-limits.js";
 import type { ReadTurns } from "./read-turns.js";
-import type { ReplicaAccess } from "./shards/interfaces.js";
+import type { NamespaceShards } from "./shards/namespaces.js";
 import type { ServerOptions } from "./startup/options.js";
 import { serverVersion } from "./version.js";
 
 export interface HttpContext {
   clock: Clock;
-  replica: ReplicaAccess;
+  replica: Replica;
   /** Undefined: this node cannot have other members. */
   membership?: Membership;
   options: ServerOptions;
   metrics: Metrics;
   codeqMetrics: CodeqMetrics;
-  events: EventHub;
+  groups: Groups;
+  namespaces: NamespaceShards;
   open: OpenLimits;
   readTurns: ReadTurns;
   /** REST routes. False: the path is not one of them. */
@@ -76,7 +78,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
     const query = url.indexOf("?");
     const path = query < 0 ? url : url.slice(0, query);
     const route = Object.hasOwn(routes, path) ? routes[path] : pageRoute(context.dashboard, path, req);
-    const name = progressTask(path) === undefined ? path : bulkProgress;
+    const name = progressTask(path) === undefined ? path : bulkProgressRoute;
     const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
     if (!route && !stream && context.rest(req, res)) return; // counts the request itself
     const method = req.method ?? "";
@@ -122,7 +124,8 @@ export function httpHandler(context: HttpContext): NodeHandler {
       else if (route) answerInTurn(context, { req, res, asked: asked as Principal, name }, route, send).catch(failed);
     };
     const needed = method !== "OPTIONS" && (isGuarded(path) || (path === "/metrics" && !ofCodeq));
-    const asked = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    const admitted = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    const asked = stream ? context.namespaces.withShard(admitted) : admitted;
     if (asked instanceof Promise) asked.then((settled) => res.destroyed || serve(settled)).catch(failed);
     else serve(asked);
   };
@@ -187,13 +190,16 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
 }
 
 /** Routes that write their response themselves, without a time limit. */
-function streamRoutes(context: HttpContext): Record<string, Stream> {
+function streamRoutes({ groups, namespaces }: HttpContext): Record<string, Stream> {
+  const groupOf = (who: Principal) => groups[namespaces.shardOfCaller(who)];
+  const inShard = (who: Principal) => (groups.length === 1 ? who : confined(who));
   return {
-    "/api/v1/events": (req, res, startMs, principal) => {
-      serveEvents(context.events, req, res, startMs, context.replica.engine.appliedIndex, eventViewOf(principal));
+    [eventsRoute]: (req, res, startMs, who) => {
+      const { events, replica } = groupOf(who);
+      serveEvents(events, req, res, startMs, replica.engine.appliedIndex, eventViewOf(inShard(who)));
     },
-    [bulkProgress]: (req, res, startMs, principal, path) =>
-      serveBulkProgress(context, progressTask(path) ?? "", req, res, startMs, principal),
+    [bulkProgressRoute]: (req, res, startMs, who, path) =>
+      serveBulkProgress(groupOf(who), progressTask(path) ?? "", req, res, startMs, inShard(who)),
   };
 }
 
@@ -202,7 +208,7 @@ function isGuarded(path: string): boolean {
   return path.startsWith("/api/") || path.startsWith("/debug/");
 }
 
-export function headerOf(req: IncomingMessage): (name: string) => string | undefined {
+export function headerOf(req: Pick<IncomingMessage, "headers">): (name: string) => string | undefined {
   return (name) => {
     const value = req.headers[name];
     return typeof value === "string" ? value : value?.join(", ");
@@ -242,7 +248,6 @@ function pageRoute(
 }
 
 const nothing = new Uint8Array(0);
-const bulkProgress = "/api/v1/bulk/{id}/progress";
 const rootText = (docs: string): string =>
   `Corvo ${serverVersion}: ${docs}/api/v1 /api/v1/metrics /healthz /livez /readyz\n`;
 /** Labels in metrics. Other methods share one label. */

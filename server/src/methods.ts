@@ -26,10 +26,11 @@ import type { Route } from "@corvo/transport";
 import { operationService } from "./codeq/operations.js";
 import { shortFields } from "./codeq/short-fields.js";
 import { producerStream } from "./codeq/streams/producer.js";
+import { TenantStreams } from "./codeq/streams/tenant-streams.js";
 import { workerStream } from "./codeq/streams/worker.js";
 import { subscriptionService as codeqSubscriptionService } from "./codeq/subscriptions.js";
 import { taskRoutes } from "./codeq/tasks.js";
-import type { Group } from "./group.js";
+import type { Group, Groups } from "./group.js";
 import { audit } from "./interceptors/audit.js";
 import { fieldLimits } from "./interceptors/field-limits.js";
 import { logIndex } from "./interceptors/log-index.js";
@@ -57,10 +58,29 @@ import { statsService } from "./services/stats.js";
 import { subscriptionService } from "./services/subscription.js";
 import { webhookService } from "./services/webhook.js";
 import { workerMethods } from "./services/worker.js";
+import { dispatchByNamespace } from "./shards/dispatch.js";
 import type { Tracing } from "./tracing/spans.js";
 
 /** Every method of the public API with its handler. */
-export function publicRoutes(group: Group, traces: Tracing | undefined): Route[] {
+export function publicRoutes(groups: Groups, traces: Tracing | undefined): Route[] {
+  const [first] = groups;
+  const ofServer = { auth: authService(first), namespaces: namespaceService(first), admin: adminService(first) };
+  const ofShards = groups.map((group) => shardRoutes(group, ofServer, traces));
+  return [
+    ...dispatchByNamespace(ofShards, first.namespaces),
+    { method: ProducerStream.method.stream, handler: new TenantStreams(groups, producerStream), hot: true },
+    { method: WorkerStream.method.stream, handler: new TenantStreams(groups, workerStream), hot: true },
+  ];
+}
+
+/** Services that exist once. Their calls still pass the interceptors of the caller's shard, whose log index they report. */
+interface ServerServices {
+  auth: ReturnType<typeof authService>;
+  namespaces: ReturnType<typeof namespaceService>;
+  admin: ReturnType<typeof adminService>;
+}
+
+function shardRoutes(group: Group, ofServer: ServerServices, traces: Tracing | undefined): Route[] {
   const { clock } = group;
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [
@@ -93,13 +113,11 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...serviceRoutes(clock, AgentService, agentService(group), interceptors),
     ...serviceRoutes(clock, BudgetService, budgetService(group), interceptors),
     ...serviceRoutes(clock, ClusterService, clusterService(group), interceptors),
-    ...serviceRoutes(clock, AuthService, authService(group), ofAccess),
-    ...serviceRoutes(clock, NamespaceService, namespaceService(group), ofAccess),
-    ...serviceRoutes(clock, AdminService, adminService(group), interceptors),
+    ...serviceRoutes(clock, AuthService, ofServer.auth, ofAccess),
+    ...serviceRoutes(clock, NamespaceService, ofServer.namespaces, ofAccess),
+    ...serviceRoutes(clock, AdminService, ofServer.admin, interceptors),
     ...serviceRoutes(clock, DevService, devService(group), interceptors),
     ...traced(taskRoutes(group)),
-    { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
-    { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
     ...serviceRoutes(clock, CodeqSubscriptionService, codeqSubscriptionService(group), ofCodeq),
     ...serviceRoutes(clock, OperationService, operationService(group), ofCodeq),
   ];

@@ -1,8 +1,9 @@
 import { statfs } from "node:fs/promises";
 import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import type { Replica } from "@corvo/replica";
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import type { Wait } from "./admin/pprof-waits.js";
-import type { ReplicaAccess } from "./shards/interfaces.js";
+import { sumOver } from "./shards/shard.js";
 
 /** Resolution of the measured event loop delay: 50 timers per second. Stalls that last longer are always seen. */
 const loopResolutionMs = 20;
@@ -29,7 +30,8 @@ export class NodeMetrics {
 
   constructor(
     private readonly registry: Registry,
-    private readonly replica: ReplicaAccess,
+    /** The replica of each shard. */
+    private readonly replicas: readonly Replica[],
     private readonly dataDir: string,
   ) {
     this.gc = new PerformanceObserver((list) => {
@@ -115,16 +117,21 @@ export class NodeMetrics {
     this.gauge(
       "corvo_accepting_jobs",
       "1 if new jobs are accepted. 0 if the disk or the memory limit for jobs is full, or if the node is not the leader.",
-      () => (this.replica.serving && this.replica.refusesNewWork() === undefined ? 1 : 0),
+      () => Number(this.replicas.some((replica) => replica.serving && replica.refusesNewWork() === undefined)),
     );
   }
 
   private schedulerSeries(): void {
-    const { counters } = this.replica;
+    const { replicas } = this;
+    const timersDoneMs = (): number => {
+      const led = replicas.filter(({ serving }) => serving);
+      return Math.min(...(led.length > 0 ? led : replicas).map((replica) => replica.timersDoneMs));
+    };
+    const lastPurgeMs = (): number => Math.max(...replicas.map(({ counters }) => counters.lastPurgeMs));
     for (const task of ["promote", "reclaim", "expire", "purge"] as const) {
       const purge = task === "purge";
       this.counter(`corvo_scheduler_${task}_total`, `Runs of ${task}.`, () =>
-        purge ? counters.purges : counters.ticks,
+        sumOver(replicas, ({ counters }) => (purge ? counters.purges : counters.ticks)),
       );
       this.counter(
         `corvo_scheduler_${task}_errors_total`,
@@ -135,7 +142,7 @@ export class NodeMetrics {
         ? "Time of the last purge, as Unix time. 0: never."
         : `Time up to which ${task} is complete, as Unix time. Equal to now, unless it is late.`;
       this.gauge(`corvo_scheduler_last_${task}_seconds`, help, () =>
-        Math.floor((purge ? counters.lastPurgeMs : this.replica.timersDoneMs) / 1000),
+        Math.floor((purge ? lastPurgeMs() : timersDoneMs()) / 1000),
       );
     }
   }

@@ -7,14 +7,15 @@ import { ExitGate } from "@corvo/view";
 import { MustReopen } from "./cluster/membership.js";
 import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
-import { openGroup } from "./group.js";
+import { openGroups } from "./group.js";
 import { whenAllIdle } from "./idle.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
+import { sumOver } from "./shards/shard.js";
 import { assertAddressFree } from "./startup/address-free.js";
-import { announceReady, announceStart, urlOf } from "./startup/announce.js";
+import { announceReady, announceStart, urlOf, warnIfShardsAreIdle } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
 import { Closers } from "./startup/closers.js";
 import { descriptorsMax, fitConnections } from "./startup/descriptors.js";
@@ -147,16 +148,17 @@ export async function startServer(
     const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
     const member = port && found && { port: port.address.port, found };
     const { shards } = closers.add(await openShards({ options, log, core, onFatal: failure.report, member }));
-    const memberships = shards.flatMap(({ inGroup }) => inGroup ?? []);
-    const group = closers.add(await openGroup({ shards, options, log, restored: restart.request }));
+    const memberships = shards.flatMap(({ membership }) => membership ?? []);
+    const { groups } = closers.add(await openGroups({ shards, options, log, restored: restart.request }));
     await whenReady(memberships);
-    const observers = closers.add(await observe(group));
-    closers.add(startTimers(group));
-    closers.add(startArtifactSweeps(group));
+    const observers = closers.add(await observe(groups));
+    closers.add(startTimers(groups));
+    closers.add(startArtifactSweeps(groups));
     void early?.close();
-    const { address, connectionFailed } = closers.add(await listen(group, observers, restart, port));
+    const { address, connectionFailed } = closers.add(await listen(groups, observers, restart, port));
     void whenMustReopen(memberships).then(restart.request);
-    announceReady(address, group.guard.directory.open, options, log);
+    warnIfShardsAreIdle(groups[0]);
+    announceReady(address, groups[0].guard.directory.open, options, log);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
       await Promise.all(memberships.map((one) => one.leave()));
@@ -171,9 +173,9 @@ export async function startServer(
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);
     const fetches = new ConditionWaits();
     for (const { replica } of shards) replica.waiters.onChange = () => fetches.check();
-    const { waiters } = group.replica;
+    const waiting = (): number => sumOver(shards, ({ replica }) => replica.waiters.size);
     const whenFetchesWait = (count: number): Promise<void> =>
-      fetches.until(() => (count === 0 ? waiters.size === 0 : waiters.size >= count));
+      fetches.until(() => (count === 0 ? waiting() === 0 : waiting() >= count));
     return { address, failed: failure.happened, restart: requested, idle, whenFetchesWait, connectionFailed, stop };
   } catch (cause) {
     await closers.close().catch(() => {}); // the first error is thrown

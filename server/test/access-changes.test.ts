@@ -1,4 +1,5 @@
 import { Code } from "@connectrpc/connect";
+import type { Engine } from "@corvo/engine";
 import { EntityKind } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import { RpcError } from "@corvo/transport";
@@ -7,7 +8,6 @@ import { AccessChanges } from "../src/auth/access-changes.js";
 import { Directory } from "../src/auth/key-directory.js";
 import { WatchedCalls } from "../src/auth/open-calls.js";
 import { Identity, Principal } from "../src/auth/principal.js";
-import type { EngineAccess } from "../src/shards/interfaces.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { withoutSearch } from "./small-files.js";
 
@@ -20,10 +20,10 @@ const post = (path: string, body: object, headers = admin as Record<string, stri
 const setRole = (name: string, actions: string[], count = 1, headers?: Record<string, string>) =>
   post("/auth/roles", { name, permissions: Array(count).fill({ resource: "jobs", actions }) }, headers);
 
-async function engineOfServer(): Promise<EngineAccess> {
+async function engineOfServer(): Promise<Engine> {
   const identify = vi.spyOn(Directory.prototype, "identify");
   await call("GET", "/auth/whoami", undefined, admin);
-  return (identify.mock.contexts[0] as unknown as { engine: EngineAccess }).engine;
+  return (identify.mock.contexts[0] as unknown as { engine: Engine }).engine;
 }
 
 /** Starts a fetch, and resolves when it waits. */

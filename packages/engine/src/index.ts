@@ -31,6 +31,7 @@ export { snapshotArchiveEnd } from "./snapshot/format.js";
 export { type Holdings, SplitImpossible, type SplitPlan } from "./snapshot/split.js";
 export { Durations, type Histograms, jobSecondsBuckets } from "./state/histograms.js";
 export { isOther, mayKnow, queuesOf } from "./state/namespace-quotas.js";
+export { foreignName } from "./state/placement.js";
 export { fenceFloorAt } from "./state/restored-fences.js";
 export type { EngineOptions } from "./state/state.js";
 export type { ArchivePlace, ArchiveSink } from "./tables/archive.js";

@@ -151,6 +151,7 @@ export class Http2Server {
       path: pathOf(header[":path"] as string),
       verb,
       header,
+      peer: guard.peer,
       http2: true,
       forwarded,
       isGone: () => stream.closed || stream.destroyed,

@@ -14,6 +14,8 @@ export interface IncomingRequest {
   readonly path: string;
   readonly verb: string;
   readonly header: IncomingHttpHeaders;
+  /** The address of the client. */
+  readonly peer: string;
   readonly http2: boolean;
   /** Another node has handed it on. */
   readonly forwarded: boolean;

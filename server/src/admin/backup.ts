@@ -31,7 +31,8 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
     return parts[shard].next();
   };
   try {
-    const begun = await cutTogether(context, () => Promise.all(shards.map(begin)));
+    const snapshotters = shards.map(({ snapshotter }) => snapshotter);
+    const begun = await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(shards.map(begin)));
     for (const [i, part] of parts.entries()) {
       sizes.push(0);
       for (let bytes = begun[i]; bytes !== undefined; bytes = await part.next()) {
@@ -52,19 +53,5 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
   } finally {
     await Promise.all(parts.map((part) => part.close()));
     leave();
-  }
-}
-
-/**
- * Takes the snapshots of all shards at one moment. No notes are delivered meanwhile: otherwise one could be in the snapshot of neither
- * shard, or of the target alone.
- */
-async function cutTogether<T>({ holdNotes, shards }: Group, cutAll: () => Promise<T>): Promise<T> {
-  const release = await holdNotes();
-  try {
-    const snapshotters = shards.map(({ snapshotter }) => snapshotter);
-    return await Snapshotter.whenAllSettled(snapshotters, cutAll);
-  } finally {
-    release();
   }
 }

@@ -2,22 +2,19 @@ import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine"
 import { jobStateNames } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { decodeUtf8, formatJobId, jobIdSequences, sleep } from "@corvo/protocol";
+import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 import type { Shard } from "../shards/shard.js";
 import { assertCaller, type Caller, callerFacts, chosenNamespace } from "./caller.js";
 import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
-/** How often the shards are read while jobs move between them or follow each other. */
+/** How often the jobs are read again while finished ones add others. */
 const roundsMax = 5;
-/** A round waits so long for jobs that are between two shards. */
-const arrivalWaits = { count: 500, ms: 20 };
 const archiveStart = { segment: 0, offset: 0 };
 const archived = new ArchivedJobReader();
 
@@ -25,9 +22,9 @@ const archived = new ArchivedJobReader();
  * Streams jobs and queues in the format of Corvo v0.3:
  * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
  * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
- * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job can
- * move to a shard that has been read, and one that ends can add others (the next step of a chain, children, a callback) in
- * rows that have been read. Then all shards are read again. If that goes on, `meta` has `"incomplete":true`.
+ * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job that
+ * ends can add others (the next step of a chain, children, a callback) in rows that have been read. Then all jobs are read
+ * again. If that goes on, `meta` has `"incomplete":true`.
  */
 export async function* exportJobs(context: Group, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
@@ -49,9 +46,10 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
     let bytes = 0;
     let first = true;
     const seen = new SequenceSet();
-    const all = context.replica.engine.reads(owner);
+    const { replica, archive } = context.shards[context.namespaces.shardOf(namespace) ?? 0];
+    const reads = replica.engine.reads(owner);
     const add = (job: JobRecord): void => {
-      const text = jobText(job, all);
+      const text = jobText(job, reads);
       parts.push(first ? text : `,${text}`);
       first = false;
       bytes += text.length;
@@ -60,39 +58,31 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
       bytes = 0;
       return Buffer.from(parts.splice(0).join(""));
     };
-    const moves = (): number => context.replica.engine.eventsOf("moved");
     let isComplete = false;
-    const unread = context.shards.map(() => archiveStart);
+    let unread = archiveStart;
     for (let round = 0; round < roundsMax && !isComplete; round++) {
-      const movesBefore = moves();
       // What follows from the jobs that have ended by now exists before the rows are read.
-      const ends = context.shards.map(({ replica }) => replica.engine.archiveEnd);
-      const hadArrived = await haveArrived(context, pause);
-      let mayLackSuccessors = false;
-      for (const [shard, { replica, archive }] of context.shards.entries()) {
-        const reads = replica.engine.reads(owner);
-        for (let row: number | undefined = 0; row !== undefined; ) {
-          const slice = reads.liveFrom(row, sliceJobs);
-          for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
-          row = slice.next;
-          if (bytes > pieceBytes) yield take();
-          await pause();
-        }
-        const from = unread[shard];
-        unread[shard] = reads.archiveEnd;
-        for await (const { job, place } of archivedJobs(archive, from, reads, all, seen, pause)) {
-          add(job);
-          // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
-          if (!isBefore(place, ends[shard]) && (round === 0 || hasRelations(job))) mayLackSuccessors = true;
-          if (bytes > pieceBytes) yield take();
-        }
+      const end = reads.archiveEnd;
+      isComplete = true;
+      for (let row: number | undefined = 0; row !== undefined; ) {
+        const slice = reads.liveFrom(row, sliceJobs);
+        for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
+        row = slice.next;
+        if (bytes > pieceBytes) yield take();
+        await pause();
       }
-      if (!hadArrived || !(await haveArrived(context, pause))) break;
-      isComplete = !mayLackSuccessors && (context.shards.length === 1 || moves() === movesBefore);
+      const from = unread;
+      unread = reads.archiveEnd;
+      for await (const { job, place } of archivedJobs(archive, from, reads, seen, pause)) {
+        add(job);
+        // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
+        if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
+        if (bytes > pieceBytes) yield take();
+      }
     }
     parts.push('],"queues":[');
     let queues = 0;
-    for (const queue of all.eachQueue()) {
+    for (const queue of reads.eachQueue()) {
       parts.push(queues === 0 ? queueText(queue) : `,${queueText(queue)}`);
       if (++queues % sliceJobs !== 0) continue;
       yield take();
@@ -109,30 +99,14 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
-/** Waits until the notes that shards have sent so far are delivered: a job can be in one. False: it took too long. */
-async function haveArrived({ shards, clock }: Group, pause: () => unknown): Promise<boolean> {
-  const sent = shards.map(({ replica }) => replica.engine.noteSerials.newest);
-  const isSending = ({ replica }: Shard, shard: number): boolean => {
-    const { oldest } = replica.engine.noteSerials;
-    return oldest !== 0 && oldest <= sent[shard];
-  };
-  for (let waits = 0; shards.some(isSending); waits++) {
-    if (waits === arrivalWaits.count) return false;
-    await sleep(clock, arrivalWaits.ms);
-    await pause();
-  }
-  return true;
-}
-
 /**
- * The jobs in the archive of a shard from `start` on that are not in `seen`, to which they are added. A record is void if
- * its job was retried or moved since the export began: it is then live, or has a later record, which a further round looks for.
+ * The jobs in the archive from `start` on that are not in `seen`, to which they are added. A record is void if
+ * its job was retried since the export began: it is then live, or has a later record, which a further round looks for.
  */
 async function* archivedJobs(
   archive: Shard["archive"],
   start: ArchivePlace,
-  shard: Pick<Reads, "archiveEnd" | "readArchived">,
-  all: Pick<ReadAccess, "findLive">,
+  reads: Pick<Reads, "archiveEnd" | "readArchived" | "findLive">,
   seen: SequenceSet,
   pause: () => unknown,
 ): AsyncGenerator<{ job: JobRecord; place: ArchivePlace }> {
@@ -140,13 +114,13 @@ async function* archivedJobs(
   let from = start;
   let wanted: SequenceSet | undefined;
   do {
-    const to = shard.archiveEnd;
+    const to = reads.archiveEnd;
     let missing: SequenceSet | undefined;
     for await (const { bytes, place } of archive.recordsBetween(from, to)) {
       if (++read % sliceJobs === 0) await pause();
       const { seq, createdMs } = archived.read(bytes, 0, bytes.length);
       if (seen.has(seq) || wanted?.has(seq) === false) continue;
-      const job = shard.readArchived(bytes, place) ?? all.findLive({ createdMs, seq40: seq % jobIdSequences });
+      const job = reads.readArchived(bytes, place) ?? reads.findLive({ createdMs, seq40: seq % jobIdSequences });
       if (job === undefined) (missing ??= new SequenceSet()).add(seq);
       else if (seen.add(seq)) yield { job, place };
     }
@@ -155,7 +129,7 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-function jobText(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string {
+function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits">): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const facts = {
@@ -197,7 +171,7 @@ function jobText(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string 
 }
 
 /** Undefined: it has no dependencies, or has ended, and what it waited for is not known any more. */
-function unmetDependencies(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string[] | undefined {
+function unmetDependencies(job: JobRecord, reads: Pick<Reads, "stillWaits">): string[] | undefined {
   if (job.dependsOn.length === 0 || job.endedIndex !== 0) return undefined;
   return job.waits === 0 ? [] : job.dependsOn.filter((id) => reads.stillWaits(job, id));
 }

@@ -13,6 +13,7 @@ import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { toRpcError } from "../rpc/context.js";
+import type { Shard } from "../shards/shard.js";
 import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
 import { FileValue, invalid } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
@@ -125,18 +126,25 @@ class Import {
   check(): Promise<Imported> {
     return this.eachBatch(async (batch) => {
       checkAccess(this.context, this.caller, this.namespace);
-      const refusal = await this.context.replica.dryRun(this.commandOf(batch));
+      const refusal = await this.shard.relay.dryRun(this.commandOf(batch));
       if (refusal !== undefined) throw toRpcError(inFile(refusal, batch));
       return batch.jobs.length;
     });
   }
 
-  enqueue(onEnqueued: () => void): Promise<Imported> {
-    const { replica } = this.context;
+  /** A namespace without a shard is empty, so any shard can check its jobs. */
+  private get shard(): Shard {
+    return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
+  }
+
+  async enqueue(onEnqueued: () => void): Promise<Imported> {
+    const error = await this.context.namespaces.place(this.namespace);
+    if (error !== undefined) throw error;
+    const { replica, relay } = this.shard;
     return this.eachBatch(async (batch, warnings) => {
       checkAccess(this.context, this.caller, this.namespace);
       const command = this.commandOf(batch);
-      const answer = replica.refusesNewWork(command.namespace) ?? (await replica.call(command));
+      const answer = replica.refusesNewWork(command.namespace) ?? (await relay.call(command));
       if (isRefusal(answer)) throw toRpcError(inFile(answer, batch));
       onEnqueued();
       const { jobIds, outcomes } = fromBinary(EnqueueBatchResponseSchema, answer);

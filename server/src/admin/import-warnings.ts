@@ -12,7 +12,7 @@ const texts = {
   dependency:
     "waits for a job that is not imported, by its old ID, and does not run unless this server completes that job",
   noId: "a dependency that is not a job ID is left out",
-  incomplete: "jobs that were moved to another shard, or that followed others, during the export may be missing",
+  incomplete: "jobs that followed others during the export may be missing",
   queue: "pause, concurrency and throttle of the queue are not imported",
 };
 

@@ -90,7 +90,7 @@ export class IncomingBackup {
    */
   async finish(request: { cluster?: string; validateOnly: boolean }): Promise<Restored> {
     const { context, dir } = this;
-    const { replica, log } = context;
+    const { shards, log } = context;
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
@@ -112,22 +112,21 @@ export class IncomingBackup {
       }
       failpoint("restore-made");
       assertCaller(context, this.caller, AdminService.method.restore);
-      await replica.close(
-        refuse("SHUTTING_DOWN", "restore finished; restarting with the restored data", {
-          retryAfterMs: 1000,
-        }),
-      );
+      const restarting = refuse("SHUTTING_DOWN", "restore finished; restarting with the restored data", {
+        retryAfterMs: 1000,
+      });
+      await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
         // The server has worked since the upload began. From here on, nothing changes.
         assertAlone(context);
         if (lastFenceOf(context) > fenceFloor)
           throw refused("WRONG_STATE", "the server has used the fences of the restored data meanwhile; restore again");
-        if (!replica.engine.unused) await writeSynced(join(dir, "keep"));
+        if (!shards.every(({ replica }) => replica.engine.unused)) await writeSynced(join(dir, "keep"));
         await writeSynced(join(dir, "ready"));
         failpoint("restore-ready");
       } catch (cause) {
         await rm(join(dir, "ready"), { force: true }); // else the next start would replace what is added from now on
-        await replica.close(undefined);
+        await Promise.all(shards.map(({ replica }) => replica.close(undefined)));
         throw cause;
       }
       log.info("backup restored; restarting", {
@@ -161,7 +160,7 @@ export class IncomingBackup {
 }
 
 function assertAlone({ shards }: Group): void {
-  if (shards.some(({ inGroup }) => inGroup?.facts().hasPeers))
+  if (shards.some(({ membership }) => membership?.hasPeers))
     throw refused(
       "WRONG_STATE",
       "a cluster of several nodes cannot be replaced by a backup. Stop all nodes, run corvo restore FILE --data-dir DIR for one of them, and let the others join it with empty data directories",

@@ -3,6 +3,9 @@ import { type Access, Caller, Scope } from "@corvo/transport";
 /** Access rule for requests other than RPC. */
 export type HttpAccess = Omit<Access, "method">;
 
+export const eventsRoute = "/api/v1/events";
+export const bulkProgressRoute = "/api/v1/bulk/{id}/progress";
+
 const readersOfAll: HttpAccess = {
   resource: "",
   action: "read",
@@ -15,13 +18,13 @@ const readersOfAll: HttpAccess = {
 };
 const publicRoutes = new Set(["/api/v1/info"]);
 const rules = new Map<string, HttpAccess>([
-  ["/api/v1/events", { ...readersOfAll, resource: "events", scope: Scope.namespace }],
-  ["/api/v1/bulk/{id}/progress", { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
+  [eventsRoute, { ...readersOfAll, resource: "events", scope: Scope.namespace }],
+  [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 
 /** A rule for each permission that such requests need. */
 export function httpAccesses(): HttpAccess[] {
-  return ["/api/v1/events", "/api/v1/bulk/{id}/progress", "/api/v1/metrics", "/debug"].map((one) => httpAccess(one)!);
+  return [eventsRoute, bulkProgressRoute, "/api/v1/metrics", "/debug"].map((one) => httpAccess(one)!);
 }
 
 /** The rule of a route as metrics name it, without IDs. Undefined: no credential is needed. */

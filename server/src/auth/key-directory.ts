@@ -1,9 +1,9 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
+import type { Engine } from "@corvo/engine";
 import { EntityKind, Settings } from "@corvo/engine";
 import type { ApiKeyCommand } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { decodeUtf8 } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
-import type { EngineAccess } from "../shards/interfaces.js";
 import { defaultNamespace, Identity } from "./principal.js";
 import {
   type KeyRecord,
@@ -18,6 +18,9 @@ import {
 import type { Limits } from "./token-buckets.js";
 
 export const keyHashPattern = /^[0-9a-f]{64}$/;
+
+/** The form of the keys that the server generates. They are too long to guess. */
+export const generatedKeyPattern = /^corvo_[\w-]{43}$/;
 
 /** Users whose sign-outs are kept decoded. */
 const usersMax = 100_000;
@@ -54,7 +57,7 @@ export class Directory {
   onSignedOut: (sessionIds: readonly string[]) => void = () => {};
 
   constructor(
-    private readonly engine: EngineAccess,
+    private readonly engine: Engine,
     adminPassword: string,
     /** Unix milliseconds. */
     private readonly nowMs: () => number,

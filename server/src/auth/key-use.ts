@@ -1,7 +1,8 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
-import { Verb } from "@corvo/protocol";
-import type { ReplicaAccess } from "../shards/interfaces.js";
+import { isRefusal, Verb } from "@corvo/protocol";
+import { internalCommand } from "@corvo/replica";
+import type { CommandRelay } from "../cluster/relay.js";
 import type { Directory } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 
@@ -9,20 +10,16 @@ import type { Identity } from "./principal.js";
 const keysMax = 1000;
 
 /** Records in the log which keys were used since the last call. */
-export function noteUsedKeys(directory: Directory, replica: ReplicaAccess): void {
+export function noteUsedKeys(directory: Directory, relay: Pick<CommandRelay, "call">): void {
   const used = [...directory.identities()].filter((identity) => identity.used);
-  for (let at = 0; at < used.length; at += keysMax) submit(used.slice(at, at + keysMax), replica);
+  for (let at = 0; at < used.length; at += keysMax) submit(used.slice(at, at + keysMax), relay);
 }
 
-function submit(used: readonly Identity[], replica: ReplicaAccess): void {
+function submit(used: readonly Identity[], relay: Pick<CommandRelay, "call">): void {
   for (const identity of used) identity.used = false;
   const w = new Writer();
   encodeKeysUsedCommand(w, { keyHashes: used.map((identity) => identity.keyHash) });
-  const again = (): void => {
-    for (const identity of used) identity.used = true; // recorded the next time
-  };
-  replica.submit(
-    { verb: Verb.KEYS_USED, flags: 0, namespace: "", principal: "", requestHash: undefined, body: w.copy() },
-    { answer: () => {}, refused: again },
-  );
+  void relay.call(internalCommand(Verb.KEYS_USED, w.copy())).then((outcome) => {
+    if (isRefusal(outcome)) for (const identity of used) identity.used = true; // recorded the next time
+  });
 }

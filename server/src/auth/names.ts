@@ -1,12 +1,16 @@
+import { foreignName } from "@corvo/engine";
 import { type RpcError, refused } from "@corvo/transport";
 import type { EventView } from "../events/filter.js";
-import type { QueueFilter } from "../shards/interfaces.js";
+import { toRpcError } from "../rpc/context.js";
 import type { Principal } from "./principal.js";
 
 /**
  * Queues between a caller and everything that knows them by their names in the whole server (`acme::mail`): waiting
  * fetches, the log of events, the read view, the usage ledger. The engine itself has `Reads` for each tenant.
  */
+
+/** Accepts queues by their full names. */
+export type QueueFilter = (queue: string) => boolean;
 
 /** Whether the principal may know of a queue. `queue`: its full name. Without a principal: all. */
 export function mayKnowQueue(principal: Principal | undefined, queue: string): boolean {
@@ -33,7 +37,10 @@ export function fullName(principal: Principal | undefined, queue: string): strin
   if (principal === undefined || queue === "") return queue;
   const { prefix, identity } = principal;
   const own = ownName(principal, queue);
-  if (prefix === "" && own.includes("::") && !principal.seesAll) throw denied(`queue "${own}" is in another namespace`);
+  if (prefix === "" && own.includes("::") && !principal.seesAll)
+    throw principal.ownsServerSettings
+      ? toRpcError(foreignName("queue", own))
+      : denied(`queue "${own}" is in another namespace`);
   if (identity.inScope !== undefined && !identity.inScope(own))
     throw denied(`queue "${own}" is outside the key's queue scope`);
   return prefix + own;

@@ -118,14 +118,41 @@ export class Principal {
   get seesAll(): boolean {
     return this.prefix === "" && this.overAll;
   }
-  /** Namespace of its webhooks, policies and budgets. Empty: the whole server. */
-  get owner(): string {
-    return this.seesAll ? "" : this.namespace;
+  /** Reports whether its webhooks and approval policies are those of the whole server. */
+  get ownsServerSettings(): boolean {
+    return this.seesAll;
   }
   /** For log and audit. Empty: no credential. */
   get name(): string {
     return this.identity.name;
   }
+}
+
+/**
+ * An admin of `default` on a server with several shards. No call can reach the queues of all namespaces there, so it reaches
+ * only those of `default`. It selects another namespace to work in that one.
+ */
+export class ConfinedAdmin extends Principal {
+  /** Without `ownsServer`, whatever it creates belongs to `default`. */
+  constructor(
+    { identity, namespace, session }: Pick<Principal, "identity" | "namespace" | "session">,
+    private readonly ownsServer = true,
+  ) {
+    super(identity, namespace, session);
+  }
+
+  override get seesAll(): boolean {
+    return false;
+  }
+
+  override get ownsServerSettings(): boolean {
+    return this.ownsServer;
+  }
+}
+
+/** Returns the principal that a caller is within one of several shards. */
+export function confined(who: Principal): Principal {
+  return who.seesAll ? new ConfinedAdmin(who) : who;
 }
 
 /** Each namespace chooses the names of its keys, so names can be equal. Empty namespace: `default`. */
@@ -143,7 +170,8 @@ export function withAccessOfNow(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
   const identity = Object.assign(Object.create(Identity.prototype), who.identity) as Identity;
-  const principal = new Principal(identity, who.namespace);
+  const plain = new Principal(identity, who.namespace);
+  const principal = who instanceof ConfinedAdmin ? confined(plain) : plain;
   return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
 }
 

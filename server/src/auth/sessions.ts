@@ -1,7 +1,7 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
+import type { Engine } from "@corvo/engine";
 import { EntityKind, keyDisablings } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
-import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 import type { SigningKeys } from "./signing-keys.js";
@@ -38,7 +38,7 @@ export class Sessions {
   readonly ending = new Map<string, Promise<unknown>>();
 
   constructor(
-    private readonly engine: EngineAccess,
+    private readonly engine: Engine,
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
     private readonly nowMs: () => number,

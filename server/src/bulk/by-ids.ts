@@ -1,9 +1,9 @@
-import type { BulkTaskRecord } from "@corvo/engine";
+import type { BulkTaskRecord, Reads } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { bulkBlockJobs, parseJobId } from "@corvo/protocol";
+import type { ArchiveStore } from "@corvo/storage";
 import { type Call, Turn } from "@corvo/transport";
 import { whileWanted } from "../rpc/long-requests.js";
-import type { ArchiveAccess, ReadAccess } from "../shards/interfaces.js";
 import { sortSteps } from "./sort-steps.js";
 
 /** Number of IDs that are read in one step. */
@@ -36,8 +36,8 @@ const archived = new ArchivedJobReader();
  */
 export async function chosenByIds(
   call: Call,
-  reads: ReadAccess,
-  archive: ArchiveAccess,
+  reads: Reads,
+  archive: ArchiveStore,
   ids: readonly string[],
 ): Promise<Chosen> {
   const { asked, named } = await whileWanted(call, readIds(reads, ids));
@@ -50,10 +50,7 @@ export async function chosenByIds(
 }
 
 /** Number of different IDs, and those that can belong to a job, oldest first. */
-function* readIds(
-  reads: ReadAccess,
-  ids: readonly string[],
-): Generator<void, { asked: number; named: readonly Named[] }> {
+function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked: number; named: readonly Named[] }> {
   const asked = new Set<string>();
   const named: Named[] = [];
   for (const text of ids) {
@@ -78,7 +75,7 @@ function inOrder(named: readonly Named[]): boolean {
 }
 
 /** Removes IDs whose time is not that of their job. */
-async function ofJobs(reads: ReadAccess, archive: ArchiveAccess, named: readonly Named[]): Promise<Named[]> {
+async function ofJobs(reads: Reads, archive: ArchiveStore, named: readonly Named[]): Promise<Named[]> {
   const found: Named[] = [];
   const turn = new Turn();
   for (let from = 0; from < named.length; from += bulkBlockJobs) {

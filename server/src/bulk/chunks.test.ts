@@ -1,10 +1,11 @@
+import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkCommandReader, encodeBulkChunkDone } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
+import { RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { parseJobId, Verb } from "@corvo/protocol";
-import type { VisitRecord } from "@corvo/storage";
+import type { Replica } from "@corvo/replica";
+import type { ArchiveStore, VisitRecord } from "@corvo/storage";
 import { expect, test } from "vitest";
-import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
-import { stringField } from "../shards/wire.js";
 import { type BulkWork, Outcome, runChunk } from "./chunks.js";
 
 function workOn(jobs: number, verb: Verb): BulkWork {
@@ -24,8 +25,8 @@ test.each([
     encodeBulkChunkDone(w, { outcomes: outcomes.fill(Outcome.again).fill(Outcome.done, 0, handled) });
     return w.copy();
   };
-  const replica = { call, engine: { needsArchive: () => undefined } } as unknown as ReplicaAccess;
-  const outcomes = await runChunk(replica, {} as ArchiveAccess, workOn(20, Verb.CANCEL));
+  const replica = { call, engine: { needsArchive: () => undefined } } as unknown as Replica;
+  const outcomes = await runChunk(replica, {} as ArchiveStore, workOn(20, Verb.CANCEL));
   expect([...outcomes.values()]).toEqual(Array(20).fill(outcome));
 });
 
@@ -47,7 +48,7 @@ test.each([
     encodeBulkChunkDone(w, { outcomes: new Uint8Array(itemsCount).fill(Outcome.done) });
     return w.copy();
   };
-  const needsArchive = (body: Uint8Array) => parseJobId(stringField(body, 1))!.seq40;
+  const needsArchive = (body: Uint8Array) => parseJobId(fromBinary(RetryJobRequestSchema, body).jobId)!.seq40;
   const engine = { needsArchive, runsAgain: () => true, dependenciesOfRecord: () => others };
   const outcomes = await runChunk({ call, engine } as never, { findEach } as never, workOn(50, Verb.RETRY));
   expect([...outcomes.values()]).toEqual(Array(50).fill(Outcome.done));

@@ -3,9 +3,10 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeFinishedJobCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { bulkRequestBody, commandFlags, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import { type FinishedJob, finishedFacts } from "@corvo/replica";
+import type { ArchiveStore } from "@corvo/storage";
 import { type Caller, toRpcError } from "../rpc/context.js";
-import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
 
 /** Size of one command, which contains the records of finished jobs. */
 const chunkBytesMax = 2 * 1024 * 1024;
@@ -22,7 +23,7 @@ const triesMax = 8;
 /** Results of the engine for a job. */
 export const Outcome = { waiting: 0, done: 1, notFound: 2, wrongState: 3, refused: 4, again: 5 } as const;
 
-export type ChunkLog = Pick<ReplicaAccess, "engine" | "call">;
+export type ChunkLog = Pick<Replica, "engine" | "call">;
 
 export interface BulkWork {
   verb: Verb;
@@ -49,7 +50,7 @@ export interface BulkWork {
  */
 export async function runChunk(
   replica: ChunkLog,
-  archive: ArchiveAccess,
+  archive: ArchiveStore,
   work: BulkWork,
   prepared?: Promise<Item[]>,
 ): Promise<Map<number, number>> {
@@ -86,7 +87,7 @@ export interface Item {
 /** The request for each job. For finished jobs, with their archive records: if these are large, only some jobs get one. */
 export async function itemsOf(
   replica: ChunkLog,
-  archive: ArchiveAccess,
+  archive: ArchiveStore,
   work: BulkWork,
   places: readonly number[] = work.places,
 ): Promise<Item[]> {
@@ -121,7 +122,7 @@ type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 /** Reads records until they have `readBytesMax`. `isAll`: the other jobs have none. */
 async function someRecords(
   { engine }: ChunkLog,
-  archive: ArchiveAccess,
+  archive: ArchiveStore,
   verb: Verb,
   seqs: readonly number[],
 ): Promise<{ records: Records; isAll: boolean }> {

@@ -1,9 +1,9 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Reads } from "@corvo/engine";
 import { BulkState, type BulkTaskRecord, bulkStateNames } from "@corvo/engine";
 import type { BulkTaskSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type Clock, sleep } from "@corvo/protocol";
 import { timestamp } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 
 const stepMs = 100;
 
@@ -15,7 +15,7 @@ export interface Progress {
 /** Reports a task until it has ended, at most ten times a second. */
 export async function* progressOf(
   clock: Clock,
-  reads: ReadAccess,
+  reads: Reads,
   id: string,
   call: { readonly aborted: boolean },
 ): AsyncGenerator<Progress> {

@@ -8,8 +8,8 @@ import {
   readBulkBlock,
   sleep,
 } from "@corvo/protocol";
+import type { ArchiveStore } from "@corvo/storage";
 import type { Log } from "../log.js";
-import type { ArchiveAccess } from "../shards/interfaces.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
 /** Delay after a step that failed or changed nothing. */
@@ -36,7 +36,7 @@ export class BulkRunner {
 
   constructor(
     private readonly replica: ChunkLog,
-    private readonly archive: ArchiveAccess,
+    private readonly archive: ArchiveStore,
     private readonly clock: Clock,
     private readonly log: Log,
   ) {}

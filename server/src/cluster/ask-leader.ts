@@ -72,6 +72,11 @@ function judge(answer: Answer): Outcome {
   return answer;
 }
 
+/** Reports whether the leader executed the call without an error, as far as the part that has arrived shows. */
+export function isSuccess(answer: Answer): boolean {
+  return Number(answer.headers[":status"]) < 400 && (grpcStatusOf(answer) ?? "0") === "0";
+}
+
 function grpcStatusOf({ headers, trailers, parts }: Answer): string | undefined {
   const status = trailers["grpc-status"] ?? headers["grpc-status"];
   // Over gRPC-Web, trailers are the last part of the body, and the only one of an error.

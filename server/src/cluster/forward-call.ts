@@ -15,10 +15,10 @@ import {
   refused,
   transportLimits,
 } from "@corvo/transport";
-import { askLeader } from "./ask-leader.js";
+import { askLeader, isSuccess } from "./ask-leader.js";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
-import { requestHeaders, withTimeLeft } from "./forward-headers.js";
+import { leaderHeader, requestHeaders, withTimeLeft } from "./forward-headers.js";
 import type { Repeatable } from "./repeatable.js";
 
 /** Time between two tries: the others may not know yet that the leader is gone. */
@@ -40,6 +40,10 @@ export interface ForwardedCall {
   /** How it goes to the leader. */
   repeatable: (body: Uint8Array) => Repeatable;
   count: CountForwarded;
+  /** Whether the response tells the client where the leader is. */
+  namesLeader?: boolean;
+  /** Returns the shard to ask, before each try: this node may learn only now which shard has the caller's namespace. */
+  reroute?: () => Cluster;
 }
 
 /** Counts calls by what became of them, and for each the times that it was sent again. */
@@ -74,20 +78,21 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
 }
 
 async function askLeaders(
-  cluster: Cluster,
+  first: Cluster,
   waitMs: number,
-  { req, res, repeatable, count }: ForwardedCall,
+  { req, res, repeatable, count, namesLeader, reroute }: ForwardedCall,
   given: Uint8Array,
   gone: AbortSignal,
 ): Promise<void> {
   const { headers: added, body, mayRepeat } = repeatable(given);
   const headers = { ...requestHeaders(req, res), ...added };
   if (headers["content-length"] !== undefined) headers["content-length"] = body.length;
-  const { clock } = cluster;
+  const { clock } = first;
   const startMs = clock.monotonicMs();
   let untilMs = startMs + waitMs;
   let losses = 0;
   for (;;) {
+    const cluster = reroute?.() ?? first;
     const leader = await cluster.whenLeader(untilMs - clock.monotonicMs(), () => !gone.aborted);
     if (gone.aborted) return;
     const askedMs = clock.monotonicMs();
@@ -100,6 +105,7 @@ async function askLeaders(
     if (gone.aborted) return;
     if (typeof answer === "object") {
       count("answered");
+      if (namesLeader && leader.clientUrl !== "" && isSuccess(answer)) answer.headers[leaderHeader] = leader.clientUrl;
       return passOn(answer, req, res);
     }
     if (answer === "oversized") throw new RpcError("invalid_argument", "", "the headers of the request are too long");

@@ -9,6 +9,9 @@ export const leadsHeader = "corvo-leads";
 /** and, if it knows the caller, the names under which limits count it. */
 export const knownHeader = "corvo-known";
 
+/** Tells a client the URL of the node that leads the shard of its namespace, so that it can call that node directly. */
+export const leaderHeader = "corvo-leader";
+
 export const encodeNames = (names: readonly string[]): string =>
   String(new URLSearchParams(names.map((name) => ["n", name])));
 export const decodeNames = (value: string): string[] => new URLSearchParams(value).getAll("n");

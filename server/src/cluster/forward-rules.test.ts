@@ -34,12 +34,6 @@ test("each node answers for itself, and the leader everything else", () => {
   expect(rules.kindOf({ ...stream, header: { ...stream.header, "x-corvo-proxy-stream": "1" } })).toBe("write");
 });
 
-test("the leader makes a backup of several shards, also over REST: only it can hold their notes back", () => {
-  const ofShards = new ForwardRules(routes, table, 4);
-  expect(ofShards.kindOf({ verb: "POST", path: rpc("AdminService/Backup"), header: {} })).toBe("write");
-  expect(ofShards.kindOf({ verb: "GET", path: "/api/v1/admin/backup", header: {} })).toBe("write");
-});
-
 test("a call may be repeated when it changes nothing, or has a request ID: its own or one of this node", () => {
   const message = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q", requestId: "r" }));
   const without = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q" }));

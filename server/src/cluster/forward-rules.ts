@@ -5,6 +5,8 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
+import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import { type IncomingRequest, methodPath, type RestTable, type Route } from "@corvo/transport";
 import { type Repeatable, repeatable } from "./repeatable.js";
 
@@ -14,6 +16,7 @@ const ownMethods = new Set<DescMethod>([
   AdminService.method.captureProfile,
   OperationService.method.getRaftStatus,
 ]);
+const codeqStreams = new Set<DescMethod>([ProducerStream.method.stream, WorkerStream.method.stream]);
 const copyMethods = new Set<DescMethod>([AdminService.method.backup, AdminService.method.exportJobs]);
 /** Requests to the leader that are not methods. All others are probes, metrics, profiles and documents. */
 const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/;
@@ -41,12 +44,12 @@ export class ForwardRules {
 
   kindOf({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">): Kind {
     if (verb === "OPTIONS") return "own";
-    const method = this.#meant(verb, path);
+    const method = this.meant(verb, path);
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
-    // No notes between shards may be delivered during a backup, and the leader delivers them.
-    if (method === AdminService.method.backup && this.shards > 1) return "write";
     if (copyMethods.has(method)) return "copy";
     if (ownMethods.has(method)) return "own";
+    // Their token is in their first message, so their handler finds the shard and its leader.
+    if (this.shards > 1 && codeqStreams.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
     // A stream in both directions needs HTTP/2; the router says so.
     if (method.methodKind === "bidi_streaming" && header[":path"] === undefined) return "own";
@@ -55,12 +58,13 @@ export class ForwardRules {
 
   /** A `write` that operators need most when there is no leader, and that needs no log. */
   worksWithoutLeader({ verb, path }: Pick<IncomingRequest, "verb" | "path">): boolean {
-    const method = this.#meant(verb, path);
+    const method = this.meant(verb, path);
     return method === AdminService.method.backup || method === AuthService.method.signIn;
   }
 
-  /** Backups over REST have a handler of their own. */
-  #meant(verb: string, path: string): DescMethod | undefined {
+  /** Like `methodOf`, but also for backups and restores over REST, which have a handler of their own. */
+  meant(verb: string, path: string): DescMethod | undefined {
+    if (path === "/api/v1/admin/restore" && verb === "POST") return AdminService.method.importJobs;
     return path === "/api/v1/admin/backup" ? AdminService.method.backup : this.methodOf(verb, path);
   }
 

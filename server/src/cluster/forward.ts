@@ -5,8 +5,8 @@ import {
   type IncomingRequest,
   type Listener,
   methodPath,
-  type NodeHandler,
   type NodeRequest,
+  type NodeResponse,
   noteCaller,
   type OnError,
   type Placement,
@@ -16,6 +16,7 @@ import {
 import type { Principal } from "../auth/principal.js";
 import { headerOf } from "../http.js";
 import type { Guard } from "../interceptors/authorize.js";
+import { belongsToServer } from "../shards/methods.js";
 import type { Cluster } from "./cluster.js";
 import { type CountForwarded, forwardCall, leaderUnavailable } from "./forward-call.js";
 import { clientHeader, encodeNames, knownHeader, leadsHeader } from "./forward-headers.js";
@@ -38,7 +39,7 @@ const newKeyMs = 1_000;
 const stranger = { anonymous: true };
 
 /**
- * Sends requests to the leader. A request reaches it as it came, so that one state decides about keys, limits and names. This node
+ * Sends requests to the leader of one shard. A request reaches it as it came, so that one state decides about keys, limits and names. This node
  * checks the credential only to count the memory of the request, and before it reads a long one.
  */
 export class Forwarding implements Placement {
@@ -117,7 +118,7 @@ export class Forwarding implements Placement {
     return isStale; // otherwise the request waits for a leader, and is refused without one
   }
 
-  readonly forward: NodeHandler = (req, res) => {
+  readonly forward = (req: NodeRequest, res: NodeResponse, reroute?: () => Cluster): void => {
     const { cluster, rules } = this;
     const { budget, onError, count } = this.shared;
     const path = (req.url ?? "").split("?", 1)[0];
@@ -135,6 +136,8 @@ export class Forwarding implements Placement {
             admit: (gone) => this.#admit(req, method, gone, known),
             repeatable: (body) => rules.repeatable(request, body),
             count,
+            namesLeader: !belongsToServer(method),
+            reroute,
           })
         : forwardStream(cluster, req, res, isRpc, count);
     done.catch((cause) => {

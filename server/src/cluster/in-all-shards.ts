@@ -21,7 +21,7 @@ export async function addMember(membership: Membership, member: MemberFacts): Pr
   if (isRefusal(joined)) return joined;
   for (const [i, one] of membership.inAllShards.slice(1).entries()) {
     const peerAddress = addressOfShard(member.peerAddress, i + 1);
-    const there = await one.change({ join: { ...member, peerAddress } });
+    const there = await atLeader(one, { join: { ...member, peerAddress } });
     if (isRefusal(there)) return there;
   }
   return joined;
@@ -30,7 +30,7 @@ export async function addMember(membership: Membership, member: MemberFacts): Pr
 /** Removes a member from the groups of all shards. The first one comes last, so a repeated call finishes the work. */
 export async function removeMember(membership: Membership, name: string): Promise<Refusal | undefined> {
   for (const one of membership.inAllShards.slice(1)) {
-    const there = await one.change({ remove: name });
+    const there = await atLeader(one, { remove: name });
     if (isRefusal(there) && there.reason !== "NOT_FOUND") return there;
   }
   return membership.members.remove(name);
@@ -65,12 +65,13 @@ async function change(members: Members, wanted: Change): Promise<Outcome> {
 
 /** Only the leader knows how much of the log each member has. Commands would wait while the next one catches up. */
 async function handOver(members: Members, name: string): Promise<Refusal | undefined> {
-  if (!members.all().every(({ id }) => members.isCurrent(id))) return refuse("UNAVAILABLE", "a member is behind");
+  const next = members.all().find((member) => member.name === name);
+  if (next === undefined || !members.isCurrent(next.id)) return refuse("UNAVAILABLE", `${name} is behind`);
   return (await members.handOver(name)) ? undefined : refuse("TRANSFER_FAILED", `${name} did not take over`);
 }
 
 /** A join or a removal can be repeated, so the next leader gets what the last one has not answered. */
-export async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
+async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
   const { clock } = membership;
   const untilMs = clock.monotonicMs() + leaderMsMax;
   for (;;) {

@@ -1,8 +1,13 @@
 import type { Clock } from "@corvo/protocol";
 
+export interface LeaseTimes {
+  /** How long a confirmation holds, counted from its question. */
+  leaseMs: number;
+  renewMs: number;
+}
+
 /** A member helps to elect another leader after a second of silence at the earliest. The rest is for clocks that differ in speed. */
-const leaseMs = 900;
-const renewMs = 200;
+const leaderTimes: LeaseTimes = { leaseMs: 900, renewMs: 200 };
 /** Answers may come late on busy machines. They still confirm the leader for calls that came before the question. */
 const roundMsMax = 5000;
 
@@ -20,6 +25,7 @@ export class LeaderLease {
   constructor(
     private readonly clock: Pick<Clock, "monotonicMs" | "after">,
     private readonly confirm: (timeoutMs: number) => Promise<boolean>,
+    private readonly times = leaderTimes,
   ) {}
 
   /** Call it whenever this node may have begun or ceased to lead other members. */
@@ -38,9 +44,9 @@ export class LeaderLease {
   /** The lease begins with the question: an answer may have waited in a socket during a pause. */
   #renew(): void {
     const askedMs = this.clock.monotonicMs();
-    this.#cancel = this.clock.after(renewMs, () => this.#renew());
+    this.#cancel = this.clock.after(this.times.renewMs, () => this.#renew());
     void this.confirm(roundMsMax).then((confirmed) => {
-      if (confirmed) this.untilMs = Math.max(this.untilMs, askedMs + leaseMs);
+      if (confirmed) this.untilMs = Math.max(this.untilMs, askedMs + this.times.leaseMs);
     });
   }
 }

@@ -22,7 +22,6 @@ import { Copies } from "./copies.js";
 import { answerAsMember } from "./discover.js";
 import { Elections } from "./elections.js";
 import { acceptChanges } from "./in-all-shards.js";
-import type { InGroup } from "./in-group.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
 import { LeaderLease } from "./leader-lease.js";
@@ -75,7 +74,7 @@ export class Membership implements Cluster {
   private readonly lease: LeaderLease;
   readonly addresses: Addresses;
   /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
-  inAllShards: readonly InGroup[] = [];
+  inAllShards: readonly Membership[] = [];
   /** Engine level of the first shard. Undefined: this is that one. */
   followsLevel: (() => number) | undefined;
 

@@ -3,7 +3,8 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ClusterNodeSchema, LeaderChangeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
-import type { GroupFacts, MemberInGroup } from "./in-group.js";
+import { type Shard, sumOver } from "../shards/shard.js";
+import { followerLags, type GroupFacts, groupFacts, type MemberInGroup } from "./group-facts.js";
 import type { Membership } from "./membership.js";
 import { programOf } from "./new-member.js";
 
@@ -26,20 +27,23 @@ function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (membe
 
 /** The members, for the status: what they are in all shards. `state`: of this node. */
 export function memberRows(
-  group: Pick<Group, "membership" | "shards" | "clock" | "options" | "replica" | "reports">,
+  group: Pick<Group, "membership" | "shards" | "clock" | "options" | "reports">,
   state: string,
 ): MessageInitShape<typeof ClusterNodeSchema>[] {
   const { membership, options, reports } = group;
   const [{ raft }] = group.shards;
-  const own = reports.ofSelf(group.replica.engine.appliedIndex, group.clock.nowMs());
+  const own = reports.ofSelf(
+    sumOver(group.shards, ({ replica }) => replica.engine.appliedIndex),
+    group.clock.nowMs(),
+  );
   const members = membership?.members.all() ?? [];
   // Alone, or without a copy of the state yet.
   if (membership === undefined || members.length === 0) {
     const [voter, { engineLevelMax }] = [membership?.hasPeers !== true, programOf(options)];
     return [{ id: options.nodeId, voter, role: state, self: true, reachable: true, engineLevelMax, ...own }];
   }
-  const groups = membership.inAllShards.map((one) => one.facts());
-  const lags = membership.inAllShards.map((one) => one.lags());
+  const groups = membership.inAllShards.map(groupFacts);
+  const lags = membership.inAllShards.map((one, shard) => followerLags(one, group.shards[shard].raft));
   return members.map((member) => {
     const { id, name, clientUrl, version, engineLevelMax } = member;
     const self = id === membership.self.id;
@@ -53,6 +57,11 @@ export function memberRows(
     const facts = self ? own : reports.of(id);
     return { id: name, address, voter, role, self, clientUrl, version, engineLevelMax, reachable, lag, ...facts };
   });
+}
+
+/** Returns the name of the node that leads a shard, or an empty text if none is known. */
+export function leaderName({ membership }: Shard, { nodeId }: Group["options"]): string {
+  return membership === undefined ? nodeId : (membership.leader?.name ?? "");
 }
 
 /** Since when the leader leads. Undefined: there is none. */

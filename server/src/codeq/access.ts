@@ -119,10 +119,22 @@ export class CodeqAccess {
     return (header, path, peer, call) => {
       const need = needs.get(path);
       if (need === undefined) return usual(header, path, peer, call);
-      if (this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "") return this.admit(need, header, peer);
+      if (this.needsToken(header, path)) return this.admit(need, header, peer);
       const who = usual(header, path, peer, call);
       return who instanceof Promise ? who.then(ofCorvo) : ofCorvo(who);
     };
+  }
+
+  /** Reports whether a request is authenticated by a token of codeQ's settings instead of a credential of Corvo. */
+  needsToken(header: (name: string) => string | undefined, path: string): boolean {
+    const need = needs.get(path);
+    return need !== undefined && this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "";
+  }
+
+  /** Returns the caller of a request that `needsToken`, if it would be admitted. It spends no rate limit. */
+  async peek(header: (name: string) => string | undefined, path: string, peer: string): Promise<Principal | undefined> {
+    const who = await this.admit({ ...needs.get(path)!, limit: undefined }, header, peer);
+    return who instanceof RpcError ? undefined : who;
   }
 
   private hasTokens(kind: Kind): boolean {

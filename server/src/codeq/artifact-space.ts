@@ -80,15 +80,15 @@ export class ArtifactSpace {
   }
 
   /**
-   * Deletes the files of tasks that two sweeps in a row have not found. One is not enough: a job can be on its way to another
-   * shard, and a leader learns late that it was replaced. Calls must not overlap.
+   * Deletes the files of tasks that two sweeps in a row have not found. One is not enough, because a leader learns
+   * late that it was replaced. Calls must not overlap.
    */
-  async sweep(mayExist: (taskId: string) => Promise<boolean>, stop?: AbortSignal): Promise<void> {
+  async sweep(mayExist: (taskId: string, namespace: string) => Promise<boolean>, stop?: AbortSignal): Promise<void> {
     const before = this.missing;
     this.missing = new Set();
     for await (const [name, receipt] of this.all()) {
       if (stop?.aborted) return;
-      if (await mayExist(receipt.taskId)) continue;
+      if (await mayExist(receipt.taskId, receipt.namespace)) continue;
       if (before.has(name)) {
         await deleteArtifacts(this.directory, receipt.taskId);
         await this.remove(name, receipt, await this.held());

@@ -1,7 +1,6 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
 import type { Group } from "../group.js";
-import type { Shard } from "../shards/shard.js";
 import { isTraceparent } from "../tracing/context.js";
 import type { Message } from "../webhooks/deliverer.js";
 import { plainQueue } from "../webhooks/sign.js";
@@ -14,11 +13,10 @@ import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } 
  */
 export async function taskCallback(
   group: Pick<Group, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
-  shard: Shard,
   event: WebhookDeliveryRecord,
 ): Promise<Message | number | undefined> {
   const job = event.place
-    ? shard.replica.engine.readEnded(await shard.archive.read(event.place))
+    ? group.replica.engine.readEnded(await group.archive.read(event.place))
     : await endedJob(group, event.jobId);
   const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;

@@ -1,8 +1,8 @@
+import type { Reads } from "@corvo/engine";
 import { errorCause, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { Distribution, register } from "../metrics/distribution.js";
-import type { ReplicaAccess } from "../shards/interfaces.js";
 import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../subscriptions/store.js";
 import type { LimitedOperation } from "./buckets.js";
 import { leaseExpired, queueOf } from "./task.js";
@@ -51,7 +51,8 @@ export class CodeqMetrics {
   /** The page that is being written. */
   private page: Promise<string> | undefined;
 
-  constructor(private readonly replica: ReplicaAccess) {
+  /** `engines` has the engine of each shard. */
+  constructor(private readonly engines: readonly Reads[]) {
     const help = "Time from the creation of a task to its end";
     register(this.registry, "codeq_task_processing_latency_seconds", help, () =>
       this.endings().map(({ labels, seconds }) => ({ labels, ...seconds.read() })),
@@ -87,14 +88,18 @@ export class CodeqMetrics {
   /** There can be 100,000 queues, so other work runs in between. */
   private async read(): Promise<string> {
     const turn = new Turn();
-    const { engine } = this.replica;
     for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
     this.readTallies();
     for (const command of builtIn) {
       this.addDepth(command, { pending: 0, scheduled: 0, retrying: 0, active: 0, dead: 0 });
       this.subscriptions.set({ command }, 0);
     }
-    const ofAll = this.readSubscriptions();
+    for (const engine of this.engines) await this.readQueues(engine, turn);
+    return this.registry.metrics();
+  }
+
+  private async readQueues(engine: Reads, turn: Turn): Promise<void> {
+    const ofAll = this.readSubscriptions(engine);
     for (const queue of engine.eachQueue()) {
       const command = this.labelOfQueue(queue.name);
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
@@ -104,7 +109,6 @@ export class CodeqMetrics {
       if (expired > 0) this.expired.inc({ command }, expired);
       await turn.end();
     }
-    return this.registry.metrics();
   }
 
   private readTallies(): void {
@@ -134,8 +138,7 @@ export class CodeqMetrics {
   }
 
   /** Counts the subscriptions of single commands. Returns the number of those of all commands by tenant. */
-  private readSubscriptions(): Map<string, number> {
-    const { engine } = this.replica;
+  private readSubscriptions(engine: Reads): Map<string, number> {
     const ofAll = new Map<string, number>();
     for (const { text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const { api, queues: commands } = subscriptionIn({ text });

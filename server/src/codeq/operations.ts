@@ -105,7 +105,7 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
         const isLeader = shard.facts().role === "leader";
         const rows = memberRows(group, isLeader ? "Leader" : "Follower");
         const self = rows.find((row) => row.self);
-        const leader = isLeader ? self : rows.find(({ id }) => id === shard.inGroup?.facts().leader);
+        const leader = isLeader ? self : rows.find(({ id }) => id === shard.membership?.leader?.name);
         const { id: leaderId, address: leaderAddr, clientUrl: leaderHttpAddr } = leader ?? {};
         const own = { shardIdx, isLeader, selfId: self?.id, selfAddr: self?.address };
         return { ...own, leaderId, leaderAddr, leaderHttpAddr, hasLeader: leader !== undefined };

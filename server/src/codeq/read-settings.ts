@@ -67,7 +67,7 @@ const ignored: Readonly<Record<string, readonly [variable: string, why: string]>
   redisPassword: ["REDIS_PASSWORD", "Corvo stores everything itself"],
   persistenceProvider: ["PERSISTENCE_PROVIDER", "Corvo stores everything itself"],
   persistenceConfig: ["PERSISTENCE_CONFIG", "use --data-dir"],
-  sharding: ["", "Corvo needs no shards"],
+  sharding: ["", "use --raft-shards, which gives each tenant a shard"],
   cluster: ["CLUSTER_ENABLED", "use --join and the other settings of a cluster"],
   "raft.heartbeatMS": ["RAFT_HEARTBEAT_MS", "Corvo has its own timing"],
   "raft.electionMS": ["RAFT_ELECTION_MS", "Corvo has its own timing"],

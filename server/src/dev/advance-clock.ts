@@ -3,10 +3,8 @@ import { parseJobId, sleep, Verb } from "@corvo/protocol";
 import { internalCommand, type VirtualClock } from "@corvo/replica";
 import { type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import type { Shard } from "../shards/shard.js";
-import { onlyShard } from "../shards/unsupported.js";
 
-type Clocked = Pick<Shard, "replica"> & Pick<Group, "clock" | "nowMs">;
+type Clocked = Pick<Group, "replica" | "clock" | "nowMs">;
 
 const settleMsMax = 5000;
 /** A worker that has just finished a job or started may not have asked for the next one yet. */
@@ -14,10 +12,10 @@ const askingMs = 100;
 const namedMax = 10;
 
 /** Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. */
-export async function advanceClock(whole: Group, clock: VirtualClock, ms: number, settle: boolean): Promise<void> {
-  const { replica } = onlyShard(whole, "moving the clock");
-  const group: Clocked = { replica, clock: whole.clock, nowMs: whole.nowMs };
-  const { engine } = replica;
+export async function advanceClock(group: Group, clock: VirtualClock, ms: number, settle: boolean): Promise<void> {
+  if (group.shards.length > 1)
+    throw refused("UNSUPPORTED", "The virtual clock works only with one shard. Leave out --raft-shards.");
+  const { engine } = group.replica;
   const targetMs = clock.nowMs() + ms;
   for (;;) {
     if (settle) await settled(group);
@@ -27,7 +25,7 @@ export async function advanceClock(whole: Group, clock: VirtualClock, ms: number
     await group.replica.call(internalCommand(Verb.TICK));
     if (nextMs > targetMs) break;
   }
-  group.replica.purge(Math.max(0, clock.nowMs() - whole.options.retentionMs));
+  group.replica.purge(Math.max(0, clock.nowMs() - group.options.retentionMs));
 }
 
 /** Every command was applied, and schedules know their next slots. */

@@ -3,14 +3,14 @@ import type { Interceptor } from "@connectrpc/connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { type Clock, Verb } from "@corvo/protocol";
+import { type Clock, isRefusal, Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import { withoutKeyIn } from "../auth/hide-key.js";
 import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
+import type { CommandRelay } from "../cluster/relay.js";
 import { callIn } from "../rpc/call-context.js";
 import { watchChanges } from "../rpc/changes.js";
-import type { ReplicaAccess } from "../shards/interfaces.js";
 import type { Guard } from "./authorize.js";
 
 const textMax = 1024;
@@ -94,10 +94,8 @@ function successStatusOf(method: DescMethod): number {
   return restBindings(method, restExtensions)[0]?.rules.successStatus || 200;
 }
 
-/** Takes records also on a node that does not lead: the call itself may have handed leadership over. */
-export interface AuditTarget extends Pick<ReplicaAccess, "submit"> {
-  hasLeader(): boolean;
-}
+/** Takes records also on a node that does not lead shard 0, which has the audit log. */
+export type AuditTarget = Pick<CommandRelay, "call" | "hasLeader">;
 
 /** Adds records to the audit log. Records of one turn of the event loop share a log entry. */
 export class AuditLog {
@@ -135,26 +133,19 @@ export class AuditLog {
       subject: subject.slice(0, textMax),
       note: note.slice(0, textMax),
     });
-    const written = new Promise<void>((resolve) =>
-      this.target.submit(
-        {
-          verb: Verb.AUDIT,
-          flags: 0,
-          namespace: principal.prefix === "" ? "" : principal.namespace,
-          principal: principal.name,
-          requestHash: undefined,
-          body: w.copy(),
-        },
-        {
-          answer: () => resolve(),
-          refused: (refusal) => {
-            const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax).split("?")[0]} ${status}`;
-            this.onError(new Error(`not in the audit log: ${lost}: ${refusal.message}`), "audit");
-            resolve();
-          },
-        },
-      ),
-    );
-    return this.target.hasLeader() ? written : Promise.resolve();
+    const command = {
+      verb: Verb.AUDIT,
+      flags: 0,
+      namespace: principal.prefix === "" ? "" : principal.namespace,
+      principal: principal.name,
+      requestHash: undefined,
+      body: w.copy(),
+    };
+    const written = this.target.call(command).then((outcome) => {
+      if (!isRefusal(outcome)) return;
+      const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax).split("?")[0]} ${status}`;
+      this.onError(new Error(`not in the audit log: ${lost}: ${outcome.message}`), "audit");
+    });
+    return this.target.hasLeader ? written : Promise.resolve();
   }
 }

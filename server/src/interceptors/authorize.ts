@@ -1,4 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
+import type { Engine } from "@corvo/engine";
 import {
   type Access,
   accessOf,
@@ -12,17 +13,24 @@ import {
 import { AccessChanges } from "../auth/access-changes.js";
 import { clientAddress, clientNetwork } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
-import { credentialOf, sessionOf } from "../auth/credential.js";
+import { credentialOf, isJwt, sessionOf } from "../auth/credential.js";
 import { Granting } from "../auth/grants.js";
-import { type HttpAccess, httpAccess } from "../auth/http-access.js";
-import { Directory, unauthenticated } from "../auth/key-directory.js";
+import { bulkProgressRoute, eventsRoute, type HttpAccess, httpAccess } from "../auth/http-access.js";
+import { Directory, generatedKeyPattern, unauthenticated } from "../auth/key-directory.js";
 import { WatchedCalls } from "../auth/open-calls.js";
 import { denied } from "../auth/permissions.js";
 import { defaultNamespace, type Identity, limitNames, Principal, principalOf } from "../auth/principal.js";
 import { PrincipalCache } from "../auth/principal-cache.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
 import { ProviderWaits } from "../auth/provider-waits.js";
-import { accessChanged, forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
+import {
+  accessChanged,
+  forbidden,
+  keysOutdated,
+  mustExistHeader,
+  noNamespace,
+  tokenOutlived,
+} from "../auth/refusals.js";
 import { type Session, Sessions } from "../auth/sessions.js";
 import { SigningKeys } from "../auth/signing-keys.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
@@ -30,12 +38,12 @@ import { SingleSignOn } from "../auth/sso/single-sign-on.js";
 import type { SignedIn } from "../auth/sso/token-people.js";
 import { RateLimiter } from "../auth/token-buckets.js";
 import { blocked, WrongCredentials } from "../auth/wrong-credentials.js";
-import type { ReplicaAccess } from "../shards/interfaces.js";
 import { AuditLog, type AuditTarget } from "./audit.js";
 import { authorizeMessages } from "./authorize-messages.js";
 
 export interface GuardOptions extends CallLimitOptions {
-  replica: ReplicaAccess;
+  /** The engine of shard 0, which has the keys and roles. */
+  engine: Engine;
   auditTo: AuditTarget;
   adminPassword: string;
   sso: SsoSettings;
@@ -45,6 +53,8 @@ export interface GuardOptions extends CallLimitOptions {
   signingKeys: readonly Uint8Array[];
   /** Decides which requests are accepted while no credential exists. Undefined: all. */
   protectedMode?: ProtectedMode;
+  /** Reports whether this node may have missed a revocation of a caller, so that its open calls must end. */
+  mayBeRevoked: (principal: Principal) => boolean;
   /** Unix milliseconds. */
   nowMs: () => number;
   onError: (cause: unknown, where: string) => void;
@@ -82,7 +92,7 @@ export class Guard {
   /** New keys whose text their makers have chosen, by namespace. */
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
-  readonly watched = new WatchedCalls((principal, access) => this.refused(principal, access));
+  readonly watched = new WatchedCalls((principal, access) => this.mustStop(principal, access));
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
@@ -91,7 +101,7 @@ export class Guard {
   private readonly anonymous: Principal;
 
   constructor(private readonly options: GuardOptions) {
-    const { engine } = options.replica;
+    const { engine } = options;
     const { adminPassword, nowMs, sso: flags, trustedProxies } = options;
     this.directory = new Directory(engine, adminPassword, nowMs, flags.issuer !== "" || flags.samlHeaders);
     this.directory.onSignedOut = (ids) => this.watched.endSessions(ids);
@@ -138,6 +148,39 @@ export class Guard {
     return signedIn instanceof Promise
       ? signedIn.then((settled) => this.decide(header, peer, access, call, settled))
       : this.decide(header, peer, access, call, signedIn);
+  }
+
+  /**
+   * Returns the caller of a request if it would be admitted, to find the shard of its namespace. It spends no rate limit and
+   * logs nothing, but it counts a guessed credential. `path` is that of a method or of an event stream.
+   */
+  peek(
+    header: (name: string) => string | undefined,
+    path: string,
+    peer: string,
+  ): Principal | undefined | Promise<Principal | undefined> {
+    const access = this.rules.get(path) ?? httpAccess(path === eventsRoute ? path : bulkProgressRoute)!;
+    if (access.caller === Caller.anybody) return this.anonymous;
+    const credential = credentialOf(header);
+    // The key may be too new for this node, and must not count against its client.
+    if (generatedKeyPattern.test(credential) && this.directory.identify(credential) instanceof RpcError)
+      return undefined;
+    const admitted = (who: Principal | RpcError): Principal | undefined => {
+      if (who instanceof RpcError || denied(who, access) !== undefined) return undefined;
+      const isUnknown =
+        who.namespace !== who.identity.namespace && this.unknownNamespace(who.namespace, header, access);
+      return isUnknown ? undefined : who;
+    };
+    const who = this.admit(header, peer, undefined);
+    return who instanceof Promise ? who.then(admitted) : admitted(who);
+  }
+
+  /** Like `peek`, but returns undefined for tokens and wrong credentials, so it never waits and counts nothing. */
+  peekNow(header: (name: string) => string | undefined, path: string, peer: string): Principal | undefined {
+    const credential = credentialOf(header);
+    if (credential !== "" && (isJwt(credential) || this.directory.identify(credential) instanceof RpcError))
+      return undefined;
+    return this.peek(header, path, peer) as Principal | undefined;
   }
 
   private decide(
@@ -287,7 +330,11 @@ export class Guard {
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
     if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
       return undefined;
-    return this.refused(principal, method && this.rulesOfMethods.get(method));
+    return this.mustStop(principal, method && this.rulesOfMethods.get(method));
+  }
+
+  private mustStop(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
+    return this.refused(principal, access) ?? (this.options.mayBeRevoked(principal) ? keysOutdated() : undefined);
   }
 
   /** The rule of the method of a call. */

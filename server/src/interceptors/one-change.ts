@@ -1,23 +1,19 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
-import { notLeader } from "@corvo/replica";
 import { accessOf, Caller, RpcError, restExtensions } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callIn } from "../rpc/call-context.js";
-import { toRpcError } from "../rpc/context.js";
 
 /** For the services that change access, see AccessChanges. The caller is checked again when it is its turn. */
 export const oneChange =
-  ({ guard, replica, cluster, options }: Group): Interceptor =>
+  ({ guard }: Group): Interceptor =>
   (next) =>
   (request) => {
     if (!changesAccess(request.method)) return next(request);
     const call = callIn(request.contextValues);
     return guard.changes.run(call, () => {
       if (call.aborted) throw new RpcError("canceled", "", "canceled by the caller");
-      // Shards pass commands on to the leader, whose state is newer than what this node would check.
-      if (cluster && options.shards > 1 && !replica.serving) throw toRpcError(notLeader());
       guard.checkAgain(call);
       return next(request);
     });

@@ -11,6 +11,7 @@ import { namespaceOfJobs, readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import { reasonMessage } from "../services/explain.js";
 import type { QueueRow } from "../services/queue.js";
+import { webhooksOf } from "../services/webhook.js";
 import { overviewPartsOf } from "./overview-parts.js";
 
 type Item = MessageInitShape<typeof AttentionSchema>;
@@ -117,8 +118,7 @@ function budgets(group: Group, call: Call): Item[] {
 }
 
 function webhooks(group: Group, call: Call): Item[] {
-  return readsOf(group, call)
-    .webhooks()
+  return webhooksOf(group, call)
     .filter(({ enabled, dead }) => enabled && dead > 0)
     .map(({ id, dead, lastError, lastMs }) => ({
       kind: "webhook",

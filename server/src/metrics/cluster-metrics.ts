@@ -1,8 +1,10 @@
 import { Counter, Gauge, type Registry } from "prom-client";
-import type { GroupFacts } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
 import { isReachable, memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
+import { sumOver } from "../shards/shard.js";
+
+const namespacesPerShardMax = 500;
 
 /** Metrics of the cluster as this node sees it. Values are read when metrics are scraped. */
 export function clusterMetrics(
@@ -25,8 +27,7 @@ export function clusterMetrics(
   };
   const { elections, peers, clock } = membership;
   const rows = () => memberRows(group, "");
-  const sumOf = (read: (ofShard: GroupFacts) => number) =>
-    membership.inAllShards.reduce((sum, one) => sum + read(one.facts()), 0);
+  const sumOf = (read: (ofShard: Membership) => number) => sumOver(membership.inAllShards, read);
   gauge("corvo_cluster_voters", "Nodes that vote.", () => rows().filter(({ voter }) => voter).length);
   gauge(
     "corvo_cluster_reachable",
@@ -45,12 +46,12 @@ export function clusterMetrics(
     () => clock.offsetMs / 1000,
   );
   counter("corvo_cluster_copies_total", "Copies of the state that other nodes took.", () =>
-    sumOf(({ copiesSent }) => copiesSent),
+    sumOf(({ copies }) => copies?.sent ?? 0),
   );
   counter(
     "corvo_cluster_repairs_total",
     "Times that this node joined its cluster again because its data were damaged.",
-    () => sumOf(({ repairs }) => repairs),
+    () => sumOf(({ file }) => file.rejoinedMs?.length ?? 0),
   );
   counter("corvo_peer_sent_bytes_total", "Size of Raft messages sent.", () => peers.counters.sentBytes);
   counter(
@@ -93,7 +94,7 @@ export function clusterMetrics(
 }
 
 /** For a server with several shards, also without other nodes. */
-export function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "shards" | "shardLoads">): void {
+export function shardMetrics(registry: Registry, { shards, shardLoads, namespaces }: Group): void {
   const gauge = (name: string, help: string, read: () => readonly number[]): void => {
     const collect = function (this: Gauge): void {
       for (const [shard, value] of read().entries()) this.set({ shard: String(shard) }, value);
@@ -104,4 +105,15 @@ export function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Gr
     shards.map((shard) => Number(shard.facts().role === "leader")),
   );
   gauge("corvo_shard_events_per_second", "Load of the shard over about the last 10 s.", shardLoads);
+  void new Gauge({
+    name: "corvo_namespace_shard",
+    help: `Always 1. The labels say which shard has a namespace, for at most ${namespacesPerShardMax} namespaces of each shard.`,
+    labelNames: ["namespace", "shard"],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const [shard, names] of namespaces.byShard().entries())
+        for (const namespace of names.slice(0, namespacesPerShardMax)) this.set({ namespace, shard: String(shard) }, 1);
+    },
+  });
 }

@@ -1,14 +1,20 @@
-import { type Durations, jobSecondsBuckets } from "@corvo/engine";
+import { jobSecondsBuckets } from "@corvo/engine";
+import type { Replica } from "@corvo/replica";
 import { syncMsBuckets } from "@corvo/storage";
 import { Counter, Gauge, Registry } from "prom-client";
 import type { Group } from "../group.js";
 import { NodeMetrics } from "../node-metrics.js";
 import type { OpenLimits } from "../open-limits.js";
-import type { ShardFacts } from "../shards/shard.js";
+import { type ShardFacts, sumOver } from "../shards/shard.js";
 import { Distribution, register } from "./distribution.js";
 import { queueLabelsMax, queueMetrics, workerMetrics } from "./queue-metrics.js";
 
-export type MetricsSource = Pick<Group, "replica" | "shards" | "streams" | "options" | "open" | "archive" | "view">;
+export type MetricsSource = Pick<Group, "shards" | "namespaces" | "streams" | "options" | "open">;
+
+/** Returns a function that adds up a number over the replicas of all shards. */
+function totalOf({ shards }: MetricsSource, read: (replica: Replica) => number): () => number {
+  return () => sumOver(shards, ({ replica }) => read(replica));
+}
 
 /** Metrics of one HTTP method and route. */
 interface RouteSeries {
@@ -59,8 +65,8 @@ export class Metrics {
   });
 
   constructor(source: MetricsSource) {
-    const { replica, options } = source;
-    const { engine } = replica;
+    const replicas = source.shards.map(({ replica }) => replica);
+    const engines = replicas.map(({ engine }) => engine);
     const gauge = (name: string, help: string, read: () => number): void =>
       this.read(new Gauge({ name, help, registers: [this.registry] }), read);
     const counter = (name: string, help: string, read: () => number): void =>
@@ -72,14 +78,26 @@ export class Metrics {
     this.storageSeries(source, gauge, counter);
     this.jobSeries(source, counter);
 
-    queueMetrics(this.registry, engine);
-    workerMetrics(this.registry, engine);
-    gauge("corvo_state_bytes", "Memory used by live jobs.", () => engine.stateBytes);
+    queueMetrics(this.registry, engines);
+    workerMetrics(this.registry, engines);
+    gauge(
+      "corvo_state_bytes",
+      "Memory used by live jobs.",
+      totalOf(source, ({ engine }) => engine.stateBytes),
+    );
     this.namespaceGauge(source);
-    gauge("corvo_live_jobs", "Live jobs.", () => engine.liveJobs);
-    gauge("corvo_fetch_waiters", "Waiting long polls.", () => replica.waiters.size);
+    gauge(
+      "corvo_live_jobs",
+      "Live jobs.",
+      totalOf(source, ({ engine }) => engine.liveJobs),
+    );
+    gauge(
+      "corvo_fetch_waiters",
+      "Waiting long polls.",
+      totalOf(source, (replica) => replica.waiters.size),
+    );
 
-    this.node = new NodeMetrics(this.registry, replica, options.dataDir);
+    this.node = new NodeMetrics(this.registry, replicas, source.options.dataDir);
     this.httpSeries();
     gauge(
       "corvo_http_requests_in_flight",
@@ -189,17 +207,21 @@ export class Metrics {
     });
   }
 
-  private throughputSeries({ replica: { engine } }: MetricsSource, counter: ReadSeries): void {
-    counter("corvo_throughput_enqueued_total", "Enqueued jobs.", () => engine.jobsAdded);
+  private throughputSeries(source: MetricsSource, counter: ReadSeries): void {
+    counter(
+      "corvo_throughput_enqueued_total",
+      "Enqueued jobs.",
+      totalOf(source, ({ engine }) => engine.jobsAdded),
+    );
     counter(
       "corvo_throughput_completed_total",
       "Completed jobs.",
-      sinceNow(() => engine.eventsOf("completed")),
+      sinceNow(totalOf(source, ({ engine }) => engine.eventsOf("completed"))),
     );
     counter(
       "corvo_throughput_failed_total",
       "Failed attempts.",
-      sinceNow(() => engine.eventsOf("failed")),
+      sinceNow(totalOf(source, ({ engine }) => engine.eventsOf("failed"))),
     );
   }
 
@@ -230,11 +252,17 @@ export class Metrics {
     );
   }
 
-  private raftSeries({ replica, shards, options }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
-    const sumOf = (read: (facts: ShardFacts) => number): number =>
-      shards.reduce((sum, one) => sum + read(one.facts()), 0);
-    gauge("corvo_cluster_is_leader", "1 if this node is the leader.", () => (replica.serving ? 1 : 0));
-    gauge("corvo_raft_apply_pending", "Commands waiting to be applied.", () => replica.pending);
+  private raftSeries(source: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
+    const { shards, options } = source;
+    const sumOf = (read: (facts: ShardFacts) => number): number => sumOver(shards, (one) => read(one.facts()));
+    gauge("corvo_cluster_is_leader", "1 if this node is the leader (of shard 0, if there are several).", () =>
+      Number(shards[0].replica.serving),
+    );
+    gauge(
+      "corvo_raft_apply_pending",
+      "Commands waiting to be applied.",
+      totalOf(source, (replica) => replica.pending),
+    );
     gauge(
       "corvo_raft_apply_max_pending",
       "Maximum number of commands waiting to be applied.",
@@ -243,18 +271,28 @@ export class Metrics {
     counter(
       "corvo_raft_apply_overload_total",
       "Commands rejected because too many were waiting.",
-      () => replica.counters.overloaded,
+      totalOf(source, (replica) => replica.counters.overloaded),
     );
     counter(
       "corvo_raft_fetch_overload_total",
       "Fetches rejected because too many fetches of their queue were in progress (--raft-max-fetch-inflight).",
       () => 0,
     );
-    counter("corvo_raft_applied_total", "Commands applied.", () => replica.counters.appliedCommands);
-    gauge("corvo_raft_state", "0 follower, 1 candidate, 2 leader, 3 shutdown.", () =>
-      Math.min(...shards.map((shard) => stateNumbers[shard.facts().role])),
+    counter(
+      "corvo_raft_applied_total",
+      "Commands applied.",
+      totalOf(source, (replica) => replica.counters.appliedCommands),
     );
-    gauge("corvo_raft_applied_index", "Last applied log index.", () => replica.engine.appliedIndex);
+    gauge(
+      "corvo_raft_state",
+      "0 follower, 1 candidate, 2 leader, 3 shutdown.",
+      () => stateNumbers[shards[0].raft.role],
+    );
+    gauge(
+      "corvo_raft_applied_index",
+      "Last applied log index.",
+      totalOf(source, (replica) => replica.engine.appliedIndex),
+    );
     gauge("corvo_raft_commit_index", "Last committed log index.", () => sumOf(({ commitIndex }) => commitIndex));
     gauge("corvo_raft_snapshot_latest_index", "Index of the latest snapshot. 0: none.", () =>
       sumOf(({ snapshotIndex }) => snapshotIndex),
@@ -271,9 +309,8 @@ export class Metrics {
   }
 
   /** Log, archive and read view, from existing counters. */
-  private storageSeries({ shards, archive, view }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
-    const sumOf = (read: (facts: ShardFacts) => number): number =>
-      shards.reduce((sum, one) => sum + read(one.facts()), 0);
+  private storageSeries({ shards }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
+    const sumOf = (read: (facts: ShardFacts) => number): number => sumOver(shards, (one) => read(one.facts()));
     register(this.registry, "corvo_log_sync_seconds", "Syncs of the log. Each covers a group of entries.", () => {
       const all = shards.map((shard) => shard.facts().log);
       const counts = Array.from(all[0].syncMsCounts, (_, i) => all.reduce((sum, one) => sum + one.syncMsCounts[i], 0));
@@ -283,47 +320,55 @@ export class Metrics {
     counter("corvo_log_entries_total", "Entries written to the log.", () => sumOf(({ log }) => log.entries));
     counter("corvo_log_written_bytes_total", "Bytes written to the log.", () => sumOf(({ log }) => log.bytes));
     gauge("corvo_log_bytes", "Size of the log in bytes.", () => sumOf(({ logBytes }) => logBytes));
-    gauge("corvo_archive_bytes", "Size of the archive of finished jobs in bytes.", () => archive.bytes);
-    gauge("corvo_sqlite_mirror_lag_updates", "Changes waiting for the read view.", () => Math.ceil(view?.backlog ?? 0));
+    gauge("corvo_archive_bytes", "Size of the archive of finished jobs in bytes.", () =>
+      sumOver(shards, ({ archive }) => archive.bytes),
+    );
+    gauge("corvo_sqlite_mirror_lag_updates", "Changes waiting for the read view.", () =>
+      sumOver(shards, ({ view }) => Math.ceil(view?.backlog ?? 0)),
+    );
     counter("corvo_sqlite_mirror_dropped_total", "Changes lost by the read view. Always 0.", () => 0);
-    gauge("corvo_view_lag_entries", "Log entries not yet in the read view.", () => view?.lag ?? 0);
+    gauge("corvo_view_lag_entries", "Log entries not yet in the read view.", () =>
+      sumOver(shards, ({ view }) => view?.lag ?? 0),
+    );
   }
 
   /** Waiting and running times of jobs, problems with leases, and the age of the oldest jobs. */
-  private jobSeries({ replica, options }: MetricsSource, counter: ReadSeries): void {
-    const { engine } = replica;
-    const { measured } = engine;
-    measured.reset();
-    const durations = (name: string, help: string, read: () => Pick<Durations, "counts" | "sumMs">): void =>
+  private jobSeries(source: MetricsSource, counter: ReadSeries): void {
+    const engines = source.shards.map(({ replica }) => replica.engine);
+    for (const { measured } of engines) measured.reset();
+    const durations = (name: string, help: string, which: "waiting" | "running"): void =>
       register(this.registry, name, help, () => {
-        const { counts, sumMs } = read();
-        return [{ labels: {}, bounds: jobSecondsBuckets, counts, sum: sumMs / 1000 }];
+        const all = engines.map(({ measured }) => measured[which]);
+        const counts = Array.from(all[0].counts, (_, i) => sumOver(all, (one) => one.counts[i]));
+        return [{ labels: {}, bounds: jobSecondsBuckets, counts, sum: sumOver(all, ({ sumMs }) => sumMs) / 1000 }];
       });
-    durations("corvo_job_waiting_seconds", "Time from pending to the lease.", () => measured.waiting);
-    durations("corvo_job_running_seconds", "Time from the lease to its end.", () => measured.running);
+    durations("corvo_job_waiting_seconds", "Time from pending to the lease.", "waiting");
+    durations("corvo_job_running_seconds", "Time from the lease to its end.", "running");
     counter(
       "corvo_stale_fences_total",
       "Acks, fails, heartbeats and releases with an outdated fence.",
-      () => measured.staleFences,
+      totalOf(source, ({ engine }) => engine.measured.staleFences),
     );
     counter(
       "corvo_lease_expiries_total",
       "Leases that ended without a response of their worker.",
-      sinceNow(() => engine.eventsOf("reclaimed")),
+      sinceNow(totalOf(source, ({ engine }) => engine.eventsOf("reclaimed"))),
     );
     const oldest = new Gauge({
       name: "corvo_queue_oldest_seconds",
-      help: "Age of the oldest job per queue and state, for at most 500 queues.",
+      help: "Age of the oldest job per queue and state, for at most 500 queues of each shard.",
       labelNames: ["queue", "state"],
       registers: [this.registry],
     });
     atScrape(oldest, () => {
       oldest.reset();
-      const nowMs = Math.max(options.clock.nowMs(), engine.logTimeMs);
-      engine.oldest(
-        (queue, state, createdMs) => oldest.set({ queue, state }, Math.max(0, nowMs - createdMs) / 1000),
-        queueLabelsMax,
-      );
+      for (const engine of engines) {
+        const nowMs = Math.max(source.options.clock.nowMs(), engine.logTimeMs);
+        engine.oldest(
+          (queue, state, createdMs) => oldest.set({ queue, state }, Math.max(0, nowMs - createdMs) / 1000),
+          queueLabelsMax,
+        );
+      }
     });
   }
 
@@ -337,7 +382,7 @@ export class Metrics {
     };
   }
 
-  private namespaceGauge({ replica }: MetricsSource): void {
+  private namespaceGauge({ shards, namespaces }: MetricsSource): void {
     const memory = new Gauge({
       name: "corvo_namespace_memory_bytes",
       help: "Memory used by the live jobs, schedules and batches of a namespace, for the 500 that use most.",
@@ -346,7 +391,12 @@ export class Metrics {
     });
     atScrape(memory, () => {
       memory.reset();
-      const most = replica.engine.memoryByNamespace().sort((a, b) => b.bytes - a.bytes);
+      // Every shard knows `default`, and shard 0 knows all namespaces, but a namespace has jobs in only one shard.
+      const most = shards
+        .flatMap(({ replica, number }) =>
+          replica.engine.memoryByNamespace().filter(({ namespace }) => namespaces.shardOf(namespace) === number),
+        )
+        .sort((a, b) => b.bytes - a.bytes);
       for (const { namespace, bytes } of most.slice(0, namespaceLabelsMax)) memory.set({ namespace }, bytes);
     });
   }

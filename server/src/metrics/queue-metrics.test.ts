@@ -20,7 +20,7 @@ async function scrape(registry: Registry): Promise<{ text: string; turns: number
 test("100,000 queues leave turns of the event loop to others, and all jobs are counted", async () => {
   const registry = new Registry();
   const queues = Array.from({ length: 100_000 }, (_, i) => ({ ...zero, name: `q${i}`, pending: 2 }) as QueueRecord);
-  queueMetrics(registry, { eachQueue: () => queues });
+  queueMetrics(registry, [{ eachQueue: () => queues }]);
   for (let page = 0; page < 2; page++) {
     const { text, turns } = await scrape(registry);
     expect(text).toContain("corvo_queues_total 100000\n");
@@ -35,7 +35,7 @@ test("100,000 queues leave turns of the event loop to others, and all jobs are c
 test.each([2, 502])("no job of %i queues is missing if one of them is named _other", async (length) => {
   const registry = new Registry();
   const queues = Array.from({ length }, (_, i) => ({ ...zero, name: i ? `q${i}` : "_other", dead: 1 }) as QueueRecord);
-  queueMetrics(registry, { eachQueue: () => queues });
+  queueMetrics(registry, [{ eachQueue: () => queues }]);
   const series = (await registry.metrics()).matchAll(/^corvo_queue_jobs\{.*\} (\d+)$/gm);
   expect([...series].reduce((sum, [, jobs]) => sum + Number(jobs), 0)).toBe(length);
 });

@@ -1,6 +1,6 @@
+import type { Reads } from "@corvo/engine";
 import { Turn } from "@corvo/transport";
 import { Gauge, type Registry } from "prom-client";
-import type { ReadAccess } from "../shards/interfaces.js";
 
 /** Maximum number of queues in labels, because a scrape of 2,000 series takes 15 ms. */
 export const queueLabelsMax = 500;
@@ -23,14 +23,14 @@ function oncePerPage(read: (turn: Turn) => Promise<void>): () => Promise<void> {
   };
 }
 
-export function queueMetrics(registry: Registry, engine: Pick<ReadAccess, "eachQueue">): void {
+export function queueMetrics(registry: Registry, engines: readonly Pick<Reads, "eachQueue">[]): void {
   const collect = oncePerPage(async (turn) => {
     const sums = noJobs();
     const others = noJobs();
     let queues = 0;
     let hasOthers = false;
     byQueue.reset();
-    for (const queue of engine.eachQueue()) {
+    for (const queue of eachQueueOf(engines)) {
       const hasLabel = ++queues <= queueLabelsMax && queue.name !== othersLabel;
       hasOthers ||= !hasLabel;
       for (const state of states) {
@@ -66,21 +66,27 @@ export function queueMetrics(registry: Registry, engine: Pick<ReadAccess, "eachQ
   });
 }
 
+function* eachQueueOf(engines: readonly Pick<Reads, "eachQueue">[]) {
+  for (const engine of engines) yield* engine.eachQueue();
+}
+
 function noJobs(): Counts {
   return Object.fromEntries(states.map((state) => [state, 0])) as Counts;
 }
 
 const activeMs = 300_000;
 
-export function workerMetrics(registry: Registry, engine: Pick<ReadAccess, "eachWorker" | "logTimeMs">): void {
+export function workerMetrics(registry: Registry, engines: readonly Pick<Reads, "eachWorker" | "logTimeMs">[]): void {
   const collect = oncePerPage(async (turn) => {
     let known = 0;
     let heard = 0;
-    const sinceMs = engine.logTimeMs - activeMs;
-    for (const { lastHeartbeatMs } of engine.eachWorker()) {
-      known++;
-      if (lastHeartbeatMs >= sinceMs) heard++;
-      await turn.end();
+    for (const engine of engines) {
+      const sinceMs = engine.logTimeMs - activeMs;
+      for (const { lastHeartbeatMs } of engine.eachWorker()) {
+        known++;
+        if (lastHeartbeatMs >= sinceMs) heard++;
+        await turn.end();
+      }
     }
     registered.set(known);
     active.set(heard);

@@ -1,7 +1,7 @@
-import type { BudgetRecord } from "@corvo/engine";
+import type { BudgetRecord, Reads } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 import { Counter, Gauge, type Registry } from "prom-client";
-import type { ReplicaAccess } from "../shards/interfaces.js";
+import { sumOver } from "../shards/shard.js";
 
 /** Maximum number of budgets with their own metrics, so that a scrape stays small. */
 const budgetLabelsMax = 500;
@@ -12,7 +12,9 @@ function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, st
 }
 
 /** Metrics of agent jobs and costs. Values are read when metrics are scraped. */
-export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess, clock: Clock): void {
+export function moneyMetrics(registry: Registry, engines: readonly Reads[], clock: Clock): void {
+  const eventsOf = (type: Parameters<Reads["eventsOf"]>[0]): number => sumOver(engines, (one) => one.eventsOf(type));
+  const budgets = () => engines.flatMap((engine) => engine.budgets(clock.nowMs())).slice(0, budgetLabelsMax);
   const counter = (name: string, help: string, read: () => number): void => {
     const before = read();
     const made = new Counter({
@@ -27,20 +29,18 @@ export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess, cloc
     void made;
   };
   counter("corvo_agent_iterations_continued_total", "Iterations of agent jobs that were followed by another one.", () =>
-    engine.eventsOf("continued"),
+    eventsOf("continued"),
   );
-  counter("corvo_jobs_revised_total", "Held jobs that were returned with a revision.", () =>
-    engine.eventsOf("revised"),
-  );
+  counter("corvo_jobs_revised_total", "Held jobs that were returned with a revision.", () => eventsOf("revised"));
   counter("corvo_budget_exceeded_total", "Number of times that a budget was exhausted.", () =>
-    engine.eventsOf("budget_exceeded"),
+    eventsOf("budget_exceeded"),
   );
   new Gauge({
     name: "corvo_budget_held_jobs",
     help: "Jobs held by budgets.",
     registers: [registry],
     collect() {
-      this.set(engine.heldForBudgets);
+      this.set(sumOver(engines, (engine) => engine.heldForBudgets));
     },
   });
   new Gauge({
@@ -50,8 +50,7 @@ export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess, cloc
     registers: [registry],
     collect() {
       this.reset();
-      for (const budget of engine.budgets(clock.nowMs()).slice(0, budgetLabelsMax))
-        this.set(labelsOf(budget), budget.spentUsd);
+      for (const budget of budgets()) this.set(labelsOf(budget), budget.spentUsd);
     },
   });
   new Gauge({
@@ -61,7 +60,7 @@ export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess, cloc
     registers: [registry],
     collect() {
       this.reset();
-      for (const budget of engine.budgets(clock.nowMs()).slice(0, budgetLabelsMax)) {
+      for (const budget of budgets()) {
         if (budget.dailyUsd !== undefined) this.set(labelsOf(budget), budget.dailyUsd);
       }
     },

@@ -1,4 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
+import type { Reads } from "@corvo/engine";
 import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, sleep, Verb } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
@@ -10,7 +11,6 @@ import type { Group } from "../group.js";
 import { checkedJson } from "../rpc/checked-json.js";
 import { toCommand } from "../rpc/commands.js";
 import { namespaceName, readsOf, toRpcError } from "../rpc/context.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 import { frameWithTrace, traceparentOf, tracing } from "../tracing/carry.js";
 import { FrameReport } from "./frame-report.js";
 import { refusesJobsOf } from "./frame-room.js";
@@ -101,7 +101,7 @@ class LifecycleStream implements BidiStream {
   private stopSleeping: (() => void) | undefined;
   /** Trace context of the stream, for jobs without their own. */
   private readonly traceparent: string | undefined;
-  private readonly contexts: Pick<ReadAccess, "traceparentOfLive"> = {
+  private readonly contexts: Pick<Reads, "traceparentOfLive"> = {
     traceparentOfLive: (id) => readsOf(this.context, this.call).traceparentOfLive(id),
   };
 

@@ -1,8 +1,8 @@
+import type { Reads } from "@corvo/engine";
 import { commandFlags, type Refusal } from "@corvo/protocol";
-import type { Command } from "@corvo/replica";
+import type { Command, Replica } from "@corvo/replica";
 import { type Call, RpcError } from "@corvo/transport";
 import { defaultNamespace, type Principal, principalOf } from "../auth/principal.js";
-import type { ReadAccess, ReplicaAccess } from "../shards/interfaces.js";
 
 /** The only place where a refusal becomes an exception. */
 export function toRpcError(refusal: Refusal): RpcError {
@@ -23,7 +23,7 @@ export function namespaceName(call: Call): string {
 }
 
 /** What the caller may see of the engine, under its own names. */
-export function readsOf({ replica }: { replica: ReplicaAccess }, call: Call): ReadAccess {
+export function readsOf({ replica }: { replica: Replica }, call: Call): Reads {
   return replica.engine.reads(callerOf(call));
 }
 
@@ -47,9 +47,14 @@ export function callerOf(call: Call): Caller {
 /** Without a principal: the server itself. */
 export function callerFrom(who: Principal | undefined): Caller {
   return {
-    flags: who === undefined || who.seesAll ? commandFlags.allNamespaces : 0,
+    flags: flagsOf(who),
     namespace: who === undefined || who.namespace === defaultNamespace ? "" : who.namespace,
     principal: who?.name ?? "",
     queueScope: who?.identity.queueScope ?? "",
   };
+}
+
+function flagsOf(who: Principal | undefined): number {
+  if (who === undefined || who.seesAll) return commandFlags.allNamespaces;
+  return who.ownsServerSettings ? commandFlags.confinedAdmin : 0;
 }

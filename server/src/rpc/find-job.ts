@@ -3,7 +3,6 @@ import { parseJobId } from "@corvo/protocol";
 import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
 import { type Call, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { movesMax, stillOnItsWay } from "../shards/moving-jobs.js";
 import { type Caller, callerOf } from "./context.js";
 
 /** Finds a live or finished job of the caller. Looks again if the job has changed while the archive was read. */
@@ -15,22 +14,6 @@ export function findJob(group: Group, call: Call, text: string): Promise<JobReco
 export async function findJobOf(group: Group, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
   const id = parseJobId(text);
   if (!id) return undefined;
-  for (let moves = 0; moves <= movesMax; moves++) {
-    const record = await findInShards(group, caller, text, id);
-    if (record !== undefined) return record;
-    const arrived = await group.replica.arrival?.(caller(), id);
-    if (!arrived) return undefined;
-    if (arrived !== true) break;
-  }
-  throw refused(stillOnItsWay.reason, stillOnItsWay.message, { retryAfterMs: stillOnItsWay.retryAfterMs });
-}
-
-async function findInShards(
-  group: Group,
-  caller: () => Caller,
-  text: string,
-  id: { createdMs: number; seq40: number },
-): Promise<JobRecord | undefined> {
   for (let attempt = 0; attempt < 5; attempt++) {
     const engine = group.replica.engine.reads(caller());
     const live = engine.findLive(id);

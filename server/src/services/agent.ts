@@ -12,6 +12,7 @@ import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { jobNotFound, readFinished } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
+import { inAllShards } from "../shards/server-settings.js";
 
 export const agentService = (group: Group): ServiceImpl<typeof AgentService> => {
   const changes = commands(group, AgentService, {
@@ -30,16 +31,16 @@ export const agentService = (group: Group): ServiceImpl<typeof AgentService> => 
       const known = readsOf(group, callOf(context)).policies();
       return { policies: known.map(({ createdMs, ...policy }) => ({ ...policy, createdAt: timestamp(createdMs) })) };
     },
-    setApprovalPolicy: changes.setApprovalPolicy,
+    setApprovalPolicy: inAllShards(group, changes.setApprovalPolicy),
     deleteApprovalPolicy(request, context) {
       const call = callOf(context);
       // It may hold jobs of other namespaces, now or later.
       const isShared = readsOf(group, call)
         .policies()
         .some((one) => one.id === request.id && one.namespace === "");
-      if (isShared && principalOf(call)?.seesAll === false)
+      if (isShared && principalOf(call)?.ownsServerSettings === false)
         throw forbidden("the policy applies to all namespaces; only an admin of default may delete it");
-      return changes.deleteApprovalPolicy(request, context);
+      return inAllShards(group, changes.deleteApprovalPolicy)(request, context);
     },
   };
 };

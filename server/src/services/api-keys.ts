@@ -4,7 +4,7 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, namespacePattern, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { keyHashPattern } from "../auth/key-directory.js";
+import { generatedKeyPattern, keyHashPattern } from "../auth/key-directory.js";
 import { defaultNamespace, type Principal, sees, withAccessOfNow } from "../auth/principal.js";
 import type { KeyRecord } from "../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
@@ -274,12 +274,9 @@ function mayChange(guard: Guard, who: Principal, keyHash: string, role: string):
   guard.granting.roles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
 }
 
-/** The form of the results of `generated`. */
-const generatedPattern = /^corvo_[\w-]{43}$/;
-
 /** Clients may still send a key that was revoked after a leak. A tenant who could add its text would get their jobs. */
 function checkChosen({ directory }: Guard, who: Principal, given: string, keyHash: string): void {
-  if (!who.overAll && generatedPattern.test(given) && directory.identityOf(keyHash) === undefined)
+  if (!who.overAll && generatedKeyPattern.test(given) && directory.identityOf(keyHash) === undefined)
     throw invalid("key", "a new key must not have the form of a generated one; leave it empty or choose another text");
 }
 

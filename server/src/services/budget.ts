@@ -1,27 +1,41 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { ServiceImpl } from "@connectrpc/connect";
+import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import type { Reads } from "@corvo/engine";
 import { BudgetService, type ListBudgetsResponseSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { Verb } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
+import { chosenNamespace } from "../admin/caller.js";
+import { ConfinedAdmin } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 import { billingSummary, usageSummary } from "./usage.js";
 
-export const budgetService = (group: Group): ServiceImpl<typeof BudgetService> => ({
-  ...commands(group, BudgetService, { setBudget: Verb.SET_BUDGET, deleteBudget: Verb.DELETE_BUDGET }),
-  listBudgets: (_request, context) => listBudgets(readsOf(group, callOf(context)), group.nowMs()),
-  getUsageSummary: (request, context) => usageSummary(group, callOf(context), request),
-  getBillingSummary: (request, context) => billingSummary(group, callOf(context), request),
-});
+export function budgetService(group: Group): ServiceImpl<typeof BudgetService> {
+  const changes = commands(group, BudgetService, { setBudget: Verb.SET_BUDGET, deleteBudget: Verb.DELETE_BUDGET });
+  return {
+    setBudget: (request, context) => changes.setBudget(request, inNamedNamespace(context)),
+    deleteBudget: (request, context) => changes.deleteBudget(request, inNamedNamespace(context)),
+    listBudgets: (_request, context) => listBudgets(readsOf(group, callOf(context)), group.nowMs()),
+    getUsageSummary: (request, context) => usageSummary(group, callOf(context), request),
+    getBillingSummary: (request, context) => billingSummary(group, callOf(context), request),
+  };
+}
 
-async function listBudgets(
-  reads: ReadAccess,
-  nowMs: number,
-): Promise<MessageInitShape<typeof ListBudgetsResponseSchema>> {
+/**
+ * With several shards, no budget can cover the whole server, so the engine rejects an admin's. An admin who names the
+ * namespace `default` in the request sets the budget of that namespace instead.
+ */
+function inNamedNamespace(context: HandlerContext): HandlerContext {
+  const call = callOf(context);
+  if (call.principal instanceof ConfinedAdmin && chosenNamespace(call) !== "")
+    call.principal = new ConfinedAdmin(call.principal, false);
+  return context;
+}
+
+async function listBudgets(reads: Reads, nowMs: number): Promise<MessageInitShape<typeof ListBudgetsResponseSchema>> {
   const held = await heldFor(reads);
   const budgets = reads.budgets(nowMs).map(({ createdMs, resetsMs, ...budget }) => ({
     ...budget,
@@ -36,7 +50,7 @@ const holdsPerTurn = 5_000;
 const restartsMax = 20;
 
 /** Jobs of the caller's queues that budgets hold, counted between the turns of others. */
-async function heldFor(reads: ReadAccess): Promise<number> {
+async function heldFor(reads: Reads): Promise<number> {
   if (reads.seesAll) return reads.heldForBudgets;
   for (let restarts = 0; restarts <= restartsMax; restarts++) {
     let held = 0;

@@ -1,5 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
+import type { Reads } from "@corvo/engine";
 import { type BulkTaskRecord, bulkOutcomeNames, jobStateNames } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkStartedReader, encodeBulkStartCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
@@ -43,7 +44,6 @@ import { submitStep } from "../rpc/changes.js";
 import { commands } from "../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 
 /** Larger operations run in the background. */
 const atOnceMax = 10_000;
@@ -54,11 +54,7 @@ const lookMax = 100_000;
 type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 
 export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
-  const runner = {
-    wake: () => {
-      for (const shard of given.shards) shard.wakeBulk((command) => given.replica.withHeldKeys?.(command) ?? command);
-    },
-  };
+  const runner = { wake: () => given.shard.wakeBulk() };
   const group: BulkContext = { ...given, runner, previews: new Previews() };
   // Continues tasks that were running when the server stopped, or another node led, each time when this one begins to lead.
   void group.replica.whenServing().then(() => runner.wake());
@@ -187,7 +183,7 @@ async function preview(
 
 /** Results of the jobs of a task, after a cursor. */
 function listItems(
-  reads: ReadAccess,
+  reads: Reads,
   request: pb.ListBulkItemsRequest,
 ): MessageInitShape<typeof pb.ListBulkItemsResponseSchema> {
   const task = taskOf(reads, request.id);
@@ -201,8 +197,6 @@ function listItems(
       break;
     }
     const { seqs, times, outcomes } = readBulkBlock(reads.bulkBlock(task.serial, number));
-    // Blocks of several shards are not all full.
-    at = Math.max(at, number * bulkBlockJobs);
     for (let i = at - number * bulkBlockJobs; i < seqs.length; i++, at++) {
       const outcome = bulkOutcomeNames[outcomes[i]];
       if (request.outcome !== "" && outcome !== request.outcome) continue;
@@ -216,7 +210,7 @@ function listItems(
   return { items, cursor };
 }
 
-function taskOf(reads: ReadAccess, id: string): BulkTaskRecord {
+function taskOf(reads: Reads, id: string): BulkTaskRecord {
   const task = reads.bulkTask(id);
   if (task === undefined) throw refused("NOT_FOUND", `bulk task "${id}" not found`, { field: "id" });
   return task;

@@ -1,5 +1,6 @@
 import { create, type MessageInitShape, type UnknownField } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
+import type { Reads } from "@corvo/engine";
 import {
   ClusterService,
   type GetClusterStatusResponseSchema,
@@ -9,17 +10,20 @@ import {
   WorkerSchema,
 } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import { admit } from "../cluster/admit.js";
 import { removeNode, transferLeadership } from "../cluster/changes.js";
-import { leaderChanges, leaderSince, memberRows } from "../cluster/status.js";
+import { leaderChanges, leaderName, leaderSince, memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
 import { nodeStatus } from "../health.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { encode, encodedField, timestamp } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
+import { sumOver } from "../shards/shard.js";
+import { listsAllNamespaces } from "./namespace.js";
 import { workerMessage, workerRows } from "./worker-list.js";
 import { orderMethod } from "./worker-order.js";
 
@@ -54,9 +58,17 @@ const roleNames = {
 } as const;
 
 export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof GetClusterStatusResponseSchema> {
-  const { replica, options, view, membership, shards } = group;
-  const [{ raft, snapshotter }] = shards;
-  const { engine, counters } = replica;
+  const { options, membership, shards } = group;
+  const [
+    {
+      raft,
+      snapshotter,
+      replica: { engine },
+    },
+  ] = shards;
+  const total = (read: (replica: Replica) => number): number => sumOver(shards, ({ replica }) => read(replica));
+  const who = principalOf(call);
+  const showsShards = shards.length > 1 && (who === undefined || who.overAll || listsAllNamespaces(who));
   const role = roleNames[raft.role];
   const nodes = memberRows(group, role); // first, so that the health is as recent
   const snapshot = snapshotter.latest;
@@ -71,17 +83,17 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     leaderId: leader?.name ?? "",
     leaderAddr: leader?.peerAddress ?? "",
     nodeId: options.nodeId,
-    appliedIndex: String(engine.appliedIndex),
-    commitIndex: String(shards.reduce((sum, shard) => sum + shard.facts().commitIndex, 0)),
+    appliedIndex: String(total(({ engine }) => engine.appliedIndex)),
+    commitIndex: String(sumOver(shards, (shard) => shard.raft.commitIndex)),
     term: BigInt(raft.term),
     raftNosync: !options.durable,
     raftStore: options.logBackend,
     lifecycleEvents: true,
     snapshotThreshold: options.snapshotThresholdEntries,
     applyMaxPending: options.pendingMax,
-    applyPendingNow: replica.pending,
-    appliedTotal: BigInt(counters.appliedCommands),
-    overloadTotal: BigInt(counters.overloaded),
+    applyPendingNow: total(({ pending }) => pending),
+    appliedTotal: BigInt(total(({ counters }) => counters.appliedCommands)),
+    overloadTotal: BigInt(total(({ counters }) => counters.overloaded)),
     stateHash: hex(hash.high) + hex(hash.low),
     snapshot: {
       count: snapshotter.kept,
@@ -95,25 +107,28 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     leaderSince: leaderSince(group),
     commitP99Us: BigInt(Math.round(group.commitTimes.p99(group.clock.monotonicMs()) * 1000)),
     backupAt: group.reports.lastBackupMs > 0 ? timestamp(group.reports.lastBackupMs) : undefined,
-    liveJobs: BigInt(liveJobsOf(readsOf(group, call))),
-    stateBytes: BigInt(engine.stateBytes),
-    sqliteMirror: mirrorOf(engine.appliedIndex, view),
+    liveJobs: BigInt(
+      who?.ownsServerSettings ? total(({ engine }) => engine.liveJobs) : liveJobsOf(readsOf(group, call)),
+    ),
+    stateBytes: BigInt(total(({ engine }) => engine.stateBytes)),
+    sqliteMirror: mirrorOf(group.replica.engine.appliedIndex, group.view),
     shards: shards.length > 1 ? shards.length : 0,
-    groups:
-      shards.length > 1 && readsOf(group, call).seesAll ? shards.map((_, shard) => shardStatus(shard, group)) : [],
+    groups: showsShards ? group.namespaces.byShard().map((names, shard) => shardStatus(shard, names, group)) : [],
   };
 }
 
 function shardStatus(
   shard: number,
+  namespaces: string[],
   { options, shards, shardLoads }: Group,
 ): MessageInitShape<typeof ShardStatusSchema> {
-  const { replica, inGroup } = shards[shard];
+  const { replica } = shards[shard];
   const { role, commitIndex, term } = shards[shard].facts();
   const { engine, pending, counters } = replica;
   return {
     shard,
-    leaderId: inGroup === undefined ? options.nodeId : (inGroup.facts().leader ?? ""),
+    namespaces,
+    leaderId: leaderName(shards[shard], options),
     state: roleNames[role],
     appliedIndex: String(engine.appliedIndex),
     commitIndex: String(commitIndex),
@@ -126,7 +141,7 @@ function shardStatus(
   };
 }
 
-function liveJobsOf(reads: ReadAccess): number {
+function liveJobsOf(reads: Reads): number {
   if (reads.seesAll) return reads.liveJobs;
   let sum = 0;
   for (const queue of reads.eachQueue())

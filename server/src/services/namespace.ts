@@ -3,7 +3,8 @@ import { EntityKind } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { namespacePattern, Verb } from "@corvo/protocol";
 import { type Call, type RpcError, refused } from "@corvo/transport";
-import { defaultNamespace } from "../auth/principal.js";
+import { defaultNamespace, type Principal } from "../auth/principal.js";
+import { leaderName } from "../cluster/status.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -24,7 +25,7 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
         name,
         createdAt: timestamp(createdMs) ?? { seconds: 0n, nanos: 0 },
         rateLimit: Object.keys(limits).length === 0 ? undefined : limits,
-        memoryBytes: BigInt(group.replica.engine.memoryOf(name)),
+        ...storageOf(group, name),
       })),
     };
   },
@@ -37,11 +38,12 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
         "name must be 1 to 63 lower-case letters, digits and dashes, and not begin or end with a dash",
         "VALIDATION_ERROR",
       );
+    checkShard(group, request.shard);
     if (!principal(call).overAll) checkRoom(group, request.name);
     if (request.validateOnly)
       return dryRun(group, call, Verb.CREATE_NAMESPACE, pb.CreateNamespaceRequestSchema, request);
     await submit(group, call, Verb.CREATE_NAMESPACE, pb.CreateNamespaceRequestSchema, request);
-    return { name: request.name, status: "created" };
+    return { name: request.name, status: "created", shard: storageOf(group, request.name).shard };
   },
   async deleteNamespace(request, context) {
     const call = callOf(context);
@@ -78,6 +80,24 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
   },
 });
 
+/** Returns the memory that a namespace uses and, with several shards, where it is. */
+function storageOf({ shards, namespaces, options }: Group, name: string) {
+  const shard = shards[namespaces.shardOf(name) ?? 0];
+  const memoryBytes = BigInt(shard.replica.engine.memoryOf(name));
+  return shards.length === 1
+    ? { memoryBytes }
+    : { memoryBytes, shard: shard.number, leaderId: leaderName(shard, options) };
+}
+
+function checkShard({ shards: { length } }: Group, shard: number | undefined): void {
+  if (shard === undefined || (shard >= 0 && shard < length)) return;
+  const remedy =
+    length === 1
+      ? "this server has only shard 0. Leave out the shard, or start a new server with --raft-shards"
+      : `this server has ${length} shards, so use 0 to ${length - 1}`;
+  throw invalid("shard", `Invalid shard ${shard}: ${remedy}.`, "VALIDATION_ERROR");
+}
+
 /** The number of a namespace is never free again, so only admins may take those above this one. */
 const namesOfOperatorsMax = 1000;
 const crowded = new WeakSet<Group>();
@@ -108,8 +128,13 @@ function namespaceNotFound(name: string): RpcError {
   });
 }
 
-/** The only namespace that the caller may see. Undefined: all, for callers of `default` without a queue scope. */
+/** Reports whether a caller may know of all namespaces: it is in `default` and has no queue scope. */
+export function listsAllNamespaces({ namespace, identity }: Principal): boolean {
+  return namespace === defaultNamespace && identity.inScope === undefined;
+}
+
+/** The only namespace that the caller may see. Undefined: all. */
 function onlyNamespace(call: Call): string | undefined {
-  const { namespace, identity } = principal(call);
-  return namespace === defaultNamespace && identity.inScope === undefined ? undefined : namespace;
+  const who = principal(call);
+  return listsAllNamespaces(who) ? undefined : who.namespace;
 }

@@ -47,8 +47,6 @@ const trendMinutes = 30;
 export interface QueueRow extends QueueActivity {
   workers: number;
   trend: number[];
-  /** Only with several shards. */
-  shard?: number;
 }
 
 /** The queues of the caller, in any order. A namespace can have 10,000. `workers`: see workersByQueue. */

@@ -1,6 +1,6 @@
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { ScheduleRecord } from "@corvo/engine";
+import type { Reads, ScheduleRecord } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
@@ -21,7 +21,6 @@ import { callOf } from "../rpc/call-context.js";
 import { command, commands } from "../rpc/commands.js";
 import { principalName, readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 
 export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleService> => {
   const put = command(group, pb.ScheduleService.method.putSchedule, {
@@ -60,7 +59,7 @@ function validateSchedule(request: Uint8Array, options: ValidationOptions): Vali
 }
 
 function listSchedules(
-  reads: ReadAccess,
+  reads: Reads,
   { limit, pageToken }: pb.ListSchedulesRequest,
 ): MessageInitShape<typeof pb.ListSchedulesResponseSchema> {
   const count = Math.min(Math.max(limit || 100, 1), 1000);
@@ -73,7 +72,7 @@ function listSchedules(
 }
 
 /** The next slots of a schedule or an expression, in Unix milliseconds. */
-async function nextRuns(reads: ReadAccess, request: pb.NextRunsRequest, nowMs: number): Promise<number[]> {
+async function nextRuns(reads: Reads, request: pb.NextRunsRequest, nowMs: number): Promise<number[]> {
   const count = Math.min(Math.max(request.count || 5, 1), 100);
   let { cron, timezone } = request;
   let fromMs = Math.max(nowMs, reads.logTimeMs);
@@ -105,7 +104,7 @@ async function nextRuns(reads: ReadAccess, request: pb.NextRunsRequest, nowMs: n
   return runs;
 }
 
-function scheduleOf(reads: ReadAccess, name: string): ScheduleRecord {
+function scheduleOf(reads: Reads, name: string): ScheduleRecord {
   if (name === "") throw refused("REQUIRED", "name is required", { field: "name" });
   const found = reads.schedule(name);
   if (!found) throw refused("NOT_FOUND", `schedule "${name}" not found`, { field: "name" });
@@ -116,7 +115,7 @@ function contentOf(record: ScheduleRecord): pb.PutScheduleRequest {
   return fromBinary(pb.PutScheduleRequestSchema, record.content);
 }
 
-function scheduleMessage(reads: ReadAccess, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
+function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
   const put = contentOf(r);
   // Between a slot and the log entry with the next one, the next one is computed here.
   const nextMs =

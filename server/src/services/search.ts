@@ -1,6 +1,7 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ServiceImpl } from "@connectrpc/connect";
+import type { Engine } from "@corvo/engine";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import {
   type CountJobsRequest,
@@ -17,6 +18,7 @@ import {
 } from "@corvo/gen/corvo/v1/search_pb.js";
 import { isServerChainId, parseJobId, quoted } from "@corvo/protocol";
 import { type Call, refused, Turn } from "@corvo/transport";
+import type { View } from "@corvo/view";
 import { type Asker, BadCondition, type JobFilter, TooSlow, ViewUnavailable } from "@corvo/view";
 import { fullName, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
@@ -26,7 +28,6 @@ import { tenantOf } from "../open-limits.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
-import type { EngineAccess, ViewAccess } from "../shards/interfaces.js";
 import { firstReason } from "./explain.js";
 
 /** Timeout for searches. The caller's deadline applies if it is earlier. */
@@ -98,7 +99,7 @@ async function countJobs(group: Group, call: Call, request: CountJobsRequest): P
 }
 
 /** Adds what the read view does not contain: ends of leases, because heartbeats extend them all the time, and holds. */
-function withLive(engine: EngineAccess, page: SearchJobsResponse): SearchJobsResponse {
+function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE || job.state === JobState.HELD ? parseJobId(job.id) : undefined;
     if (id === undefined) continue;
@@ -131,7 +132,7 @@ export async function ask(
   group: Group,
   call: Call,
   minIndex: number,
-  run: (view: ViewAccess, timeMs: number, by: Asker) => Promise<Uint8Array>,
+  run: (view: View, timeMs: number, by: Asker) => Promise<Uint8Array>,
 ): Promise<Uint8Array> {
   const view = await fresh(group, call, minIndex);
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - group.clock.monotonicMs();
@@ -157,7 +158,7 @@ export async function queryView<T>(group: Group, call: Call, run: (by: Asker) =>
 }
 
 /** The view, after it contains earlier writes. It must contain a requested index. */
-export async function fresh(group: Group, call: Call, minIndex: number): Promise<ViewAccess> {
+export async function fresh(group: Group, call: Call, minIndex: number): Promise<View> {
   const view = viewOf(group);
   const { engine } = group.replica;
   await applied(group, call, minIndex);
@@ -169,7 +170,7 @@ export async function fresh(group: Group, call: Call, minIndex: number): Promise
   return view;
 }
 
-export function viewOf(group: Group): ViewAccess {
+export function viewOf(group: Group): View {
   if (group.view === undefined)
     throw refused("UNSUPPORTED", "searches need the read view, which is turned off by --read-view or --sqlite-mirror");
   return group.view;

@@ -1,5 +1,6 @@
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
+import type { Reads } from "@corvo/engine";
 import { type CountRecord, type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
 import { type Clock, Verb } from "@corvo/protocol";
@@ -12,7 +13,6 @@ import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import { dryRun, submit } from "../rpc/submit.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 import { ask } from "./search.js";
 
 const minuteMs = 60_000;
@@ -44,7 +44,7 @@ export const statsService = (group: Group): ServiceImpl<typeof pb.StatsService> 
 });
 
 /** The last 60 minutes. */
-function throughput(clock: Clock, reads: ReadAccess): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
+function throughput(clock: Clock, reads: Reads): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
   const nowMs = Math.max(clock.nowMs(), reads.logTimeMs);
   const last = Math.floor(nowMs / minuteMs) * minuteMs;
   const first = last - 59 * minuteMs;
@@ -66,7 +66,7 @@ function throughput(clock: Clock, reads: ReadAccess): MessageInitShape<typeof pb
 
 function stats(
   clock: Clock,
-  reads: ReadAccess,
+  reads: Reads,
   { queue, from, to }: pb.GetStatsRequest,
 ): MessageInitShape<typeof pb.GetStatsResponseSchema> {
   const nowMs = Math.max(clock.nowMs(), reads.logTimeMs);

@@ -1,4 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { UsageWalk } from "@corvo/engine";
 import { nanosPerUsd, type UsageGrouping, type UsageTotals } from "@corvo/engine";
 import type {
   GetBillingSummaryRequest,
@@ -13,7 +14,6 @@ import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { timestamp } from "../rpc/messages.js";
-import type { UsageAccess } from "../shards/interfaces.js";
 
 const defaultPeriod = "24h";
 const dayMs = 86_400_000;
@@ -52,7 +52,7 @@ async function summed(
   call: Call,
   fromMs: number,
   by: UsageGrouping | undefined,
-): Promise<UsageAccess> {
+): Promise<UsageWalk> {
   const walk = replica.engine.usageWalk(fromMs, by, knownQueues(principalOf(call)));
   while (!walk.step(rowsPerTurn)) {
     if (walk.restarts > restartsMax)

@@ -1,18 +1,27 @@
 import { randomBytes } from "node:crypto";
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
-import { type WebhookDeliverySchema, type WebhookSchema, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
-import { Verb } from "@corvo/protocol";
+import {
+  type RedeliverWebhookRequest,
+  RedeliverWebhookRequestSchema,
+  RedeliverWebhookResponseSchema,
+  type WebhookDeliverySchema,
+  type WebhookSchema,
+  WebhookService,
+} from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { commandRule, isRefusal, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
-import { commands } from "../rpc/commands.js";
-import { readsOf } from "../rpc/context.js";
+import { commands, validated } from "../rpc/commands.js";
+import { readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
+import { inAllShards } from "../shards/server-settings.js";
+import { type Shard, sumOver } from "../shards/shard.js";
 import { plainQueue } from "../webhooks/sign.js";
 
 export const webhookService = (group: Group): ServiceImpl<typeof WebhookService> => {
@@ -22,25 +31,29 @@ export const webhookService = (group: Group): ServiceImpl<typeof WebhookService>
     redeliverWebhook: Verb.REDELIVER_WEBHOOK,
     testWebhook: Verb.TEST_WEBHOOK,
   });
+  const setWebhook = inAllShards(group, changes.setWebhook);
   return {
     listWebhooks: (_request, context) => ({
-      webhooks: readsOf(group, callOf(context)).webhooks().map(webhookMessage),
+      webhooks: webhooksOf(group, callOf(context)).map(webhookMessage),
     }),
     async setWebhook(request, context) {
       mayChange(group, callOf(context), request.id);
-      if (!request.generateSecret) return changes.setWebhook(request, context);
+      if (!request.generateSecret) return setWebhook(request, context);
       // The engine is deterministic, so the secret is created here.
       const secret = `whsec_${randomBytes(24).toString("base64")}`;
-      const response = await changes.setWebhook({ ...request, secret, generateSecret: false }, context);
+      const response = await setWebhook({ ...request, secret, generateSecret: false }, context);
       return request.validateOnly ? response : { ...response, secret };
     },
     deleteWebhook(request, context) {
       mayChange(group, callOf(context), request.id);
-      return changes.deleteWebhook(request, context);
+      return inAllShards(group, changes.deleteWebhook)(request, context);
     },
-    redeliverWebhook(request, context) {
-      mayChange(group, callOf(context), request.id);
-      return changes.redeliverWebhook(request, context);
+    async redeliverWebhook(request, context) {
+      const call = callOf(context);
+      mayChange(group, call, request.id);
+      const response = await changes.redeliverWebhook(request, context);
+      if (!request.validateOnly) response.redelivered += await redeliverCopies(group, call, request);
+      return response;
     },
     testWebhook(request, context) {
       mayChange(group, callOf(context), request.id);
@@ -50,12 +63,53 @@ export const webhookService = (group: Group): ServiceImpl<typeof WebhookService>
       const hook = webhookOf(group, callOf(context), id);
       const who = principalOf(callOf(context));
       const dead = state === "" ? undefined : state === "dead";
-      const all = group.replica.engine.webhookDeliveries(hook.serial, dead, limit >= 1 && limit <= 1000 ? limit : 100);
-      const shown = all.filter(({ queue }) => queue === "" || mayKnowQueue(who, queue));
+      const max = limit >= 1 && limit <= 1000 ? limit : 100;
+      const copies = copiesOf(group, hook);
+      const all = [{ shard: group.shard, hook }, ...copies].flatMap((one) =>
+        one.shard.replica.engine.webhookDeliveries(one.hook.serial, dead, max),
+      );
+      if (copies.length > 0) all.sort((a, b) => a.atMs - b.atMs).splice(max);
+      const shown = who?.ownsServerSettings ? all : all.filter(({ queue }) => queue === "" || mayKnowQueue(who, queue));
       return { deliveries: shown.map((delivery) => deliveryMessage(hook, delivery)) };
     },
   };
 };
+
+/** Returns the copies that the other shards have of a server-wide webhook. Each shard delivers its own events. */
+function copiesOf({ shards }: Group, { id, namespace }: WebhookRecord): { shard: Shard; hook: WebhookRecord }[] {
+  if (namespace !== "") return [];
+  return shards.slice(1).flatMap((shard) => {
+    const hook = shard.replica.engine.webhooks().find((one) => one.id === id && one.namespace === "");
+    return hook === undefined ? [] : [{ shard, hook }];
+  });
+}
+
+/** Returns the webhooks that the caller may see. The counters of a server-wide one cover all shards. */
+export function webhooksOf(group: Group, call: Call): WebhookRecord[] {
+  return readsOf(group, call)
+    .webhooks()
+    .map((hook) => {
+      const all = [hook, ...copiesOf(group, hook).map((copy) => copy.hook)];
+      const { lastStatus, lastError, lastMs } = all.reduce((a, b) => (b.lastMs > a.lastMs ? b : a));
+      const merged = { ...hook, lastStatus, lastError, lastMs };
+      for (const name of ["delivered", "pending", "dead", "dropped"] as const)
+        merged[name] = sumOver(all, (one) => one[name]);
+      return merged;
+    });
+}
+
+/** Redelivers the dead letters of a server-wide webhook in the other shards, and returns how many there were. */
+async function redeliverCopies(group: Group, call: Call, request: RedeliverWebhookRequest): Promise<number> {
+  const copies = copiesOf(group, webhookOf(group, call, request.id));
+  if (copies.length === 0) return 0;
+  const body = toBinary(RedeliverWebhookRequestSchema, request);
+  const { command } = validated(group, call, commandRule(Verb.REDELIVER_WEBHOOK), body);
+  const outcomes = await Promise.all(copies.map(({ shard }) => shard.relay.call(command)));
+  return sumOver(outcomes, (outcome) => {
+    if (isRefusal(outcome)) throw toRpcError(outcome);
+    return fromBinary(RedeliverWebhookResponseSchema, outcome).redelivered;
+  });
+}
 
 /** Without the secret. */
 function webhookMessage(hook: WebhookRecord): MessageInitShape<typeof WebhookSchema> {
@@ -100,7 +154,7 @@ function deliveryMessage(
 
 /** Callers who cannot see other namespaces must not redirect, stop or repeat their events, also of namespaces to come. */
 function mayChange(group: Group, call: Call, id: string): void {
-  if (id === "" || principalOf(call)?.seesAll !== false) return;
+  if (id === "" || principalOf(call)?.ownsServerSettings !== false) return;
   const isShared = readsOf(group, call)
     .webhooks()
     .some((hook) => hook.id === id && hook.namespace === "");

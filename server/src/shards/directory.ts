@@ -20,7 +20,7 @@ export function directoryOfShard(root: string, shard: number): string {
   return join(root, shardDirectoryName(shard));
 }
 
-/** Each shard has a part of the memory, and a peer port of its own: that of `--raft-bind` plus its number. */
+/** Each shard has a directory and a peer port of its own. The port is that of `--raft-bind` plus its number. */
 export function optionsOfShard(options: ServerOptions, shard: number): ServerOptions {
   if (options.shards === 1) return options;
   const { peerBind, peerAddress } = options.cluster;
@@ -28,7 +28,6 @@ export function optionsOfShard(options: ServerOptions, shard: number): ServerOpt
   return {
     ...options,
     dataDir: directoryOfShard(options.dataDir, shard),
-    memoryBytesMax: Math.floor(options.memoryBytesMax / options.shards),
     cluster: {
       ...options.cluster,
       peerBind: { ...peerBind, port },
@@ -66,7 +65,7 @@ export function addressOfShard(first: string, shard: number): string {
 
 /**
  * Checks that the data directory has the number of shards of `--raft-shards`, or notes it in a new one. It never changes,
- * because it decides which shard has a queue.
+ * because namespaces cannot move between shards.
  */
 export async function settleShards({ dataDir, shards }: ServerOptions): Promise<void> {
   const root = resolve(dataDir);

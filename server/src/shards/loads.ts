@@ -4,7 +4,7 @@ import { Pace } from "../cluster/node-reports.js";
 const sampleMs = 1000;
 
 /**
- * The load of each shard, in events per second over about the last 10 s. Events count work better than commands, of which one can
+ * The load of each shard, for operators who choose the shard of a new namespace, in events per second over about the last 10 s. Events count work better than commands, of which one can
  * have thousands of jobs. Every node applies every shard, so all see about the same numbers.
  */
 export class ShardLoads {

@@ -2,8 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
-import type { InGroup } from "../cluster/in-group.js";
-import { MustReopen } from "../cluster/membership.js";
+import { type Membership, MustReopen } from "../cluster/membership.js";
 import { findCluster } from "../cluster/place.js";
 import type { Log } from "../log.js";
 import type { EarlyAnswers } from "../startup/answer-early.js";
@@ -60,7 +59,7 @@ async function supplement(options: ServerOptions, shard: number): Promise<void> 
 }
 
 /** Resolves when all shards are ready for clients. Rejects with MustReopen if this node must start again first. */
-export async function whenReady(memberships: readonly InGroup[]): Promise<void> {
+export async function whenReady(memberships: readonly Membership[]): Promise<void> {
   const reopened = whenMustReopen(memberships).then(() => {
     throw new MustReopen();
   });
@@ -71,10 +70,10 @@ export async function whenReady(memberships: readonly InGroup[]): Promise<void> 
  * Resolves when this node must start again, because a shard has got a copy of its state or must join again. Copies that
  * are arriving are not interrupted.
  */
-export async function whenMustReopen(memberships: readonly InGroup[]): Promise<void> {
+export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
   if (memberships.length === 0) return new Promise(() => {});
-  const ended = new Set<InGroup>();
-  await Promise.race(memberships.map((one) => one.whenMustReopen().then(() => ended.add(one))));
-  const busy = memberships.filter((one) => !ended.has(one) && one.facts().isCopyArriving);
-  await Promise.all(busy.map((one) => one.whenMustReopen()));
+  const ended = new Set<Membership>();
+  await Promise.race(memberships.map((one) => one.mustReopen.then(() => ended.add(one))));
+  const busy = memberships.filter((one) => !ended.has(one) && one.copies?.receiving);
+  await Promise.all(busy.map((one) => one.mustReopen));
 }

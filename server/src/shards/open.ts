@@ -6,7 +6,7 @@ import { type Log, logTo } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { directoryOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
 import { ShardOpener, type Surroundings } from "./opener.js";
-import type { Shard } from "./shard.js";
+import { type Shard, sumOver } from "./shard.js";
 
 export type Shards = readonly Shard[];
 
@@ -43,11 +43,20 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     const shards = await all(opened.map((one, shard) => inShard(shard, one.start())));
     const [{ replica, membership }] = shards;
     for (const one of others) one.follow(() => replica.engine.level);
-    if (membership) membership.inAllShards = shards.flatMap(({ inGroup }) => inGroup ?? []);
+    if (membership) membership.inAllShards = shards.flatMap((one) => one.membership ?? []);
+    shareMemory(shards);
     return { shards, close };
   } catch (cause) {
     await close().catch(() => {}); // the first error is thrown
     throw cause;
+  }
+}
+
+/** All shards of a node share `--max-memory`. */
+function shareMemory(shards: Shards): void {
+  for (const shard of shards) {
+    const others = shards.filter((one) => one !== shard);
+    shard.replica.memoryElsewhere = () => sumOver(others, ({ replica }) => replica.engine.stateBytes);
   }
 }
 

@@ -1,21 +1,22 @@
 import { type Clock, repeat } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
-import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
+import { type OpenedReplica, writeBackup } from "@corvo/replica";
 import type { LogCounters, Storage } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import { BulkRunner } from "../bulk/runner.js";
-import { type InGroup, inGroupOf } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
+import { CommandRelay } from "../cluster/relay.js";
 import type { Log } from "../log.js";
 import { diskCheck } from "../startup/disk-check.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
-import { answerQuery, type Query, type QueryResult } from "./query.js";
-import { ToLeader } from "./to-leader.js";
 
 const diskCheckMs = 1000;
 
-export type BulkCheck = (command: Command) => Command | Promise<Command>;
+/** Adds up a number over the shards, or over anything else of which each shard has one. */
+export function sumOver<T>(parts: readonly T[], read: (part: T) => number): number {
+  return parts.reduce((sum, part) => sum + read(part), 0);
+}
 
 export interface Backup {
   /** Undefined: the end. */
@@ -41,16 +42,16 @@ export interface ShardFacts {
   log: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
 }
 
-/** One Raft log with its engine, archive and search index. */
+/** One Raft log with its engine, archive and search index. It stores everything of some namespaces. */
 export class Shard {
   readonly replica: OpenedReplica["replica"];
   readonly raft: OpenedReplica["raft"];
   readonly snapshotter: OpenedReplica["snapshotter"];
   readonly archive: Storage["archive"];
-  readonly inGroup: InGroup | undefined;
   /** Executes commands also when another node leads. */
-  readonly toLeader: ToLeader | undefined;
-  private readonly log: Log;
+  readonly relay: CommandRelay;
+  /** With several shards, it adds the number of the shard to each line. */
+  readonly log: Log;
   private readonly clock: Clock;
   /** It is created when the first bulk task may have to run. */
   bulk: BulkRunner | undefined;
@@ -67,12 +68,14 @@ export class Shard {
     this.raft = raft;
     this.snapshotter = snapshotter;
     this.archive = stores.archive;
-    this.inGroup = membership && inGroupOf(membership, raft);
-    this.toLeader = membership && new ToLeader(membership, replica, options.pendingMax, () => raft.announceCommit());
-    if (options.shards > 1) replica.router = this.toLeader;
+    this.relay = new CommandRelay(replica, membership);
     this.log = log;
     this.clock = options.clock;
     this.stopDiskCheck = repeat(options.clock, diskCheckMs, diskCheck(stores, log));
+  }
+
+  get number(): number {
+    return this.stores.identity.shard;
   }
 
   get isDiskFull(): boolean {
@@ -91,10 +94,6 @@ export class Shard {
     };
   }
 
-  async query(asked: Query): Promise<QueryResult> {
-    return answerQuery(this.replica, asked);
-  }
-
   observe(observer: ShardObserver): void {
     this.stores.log.counters.onSynced = observer.synced;
     this.replica.onApplied = (index, commands, waitedMs, applyMs) => {
@@ -103,11 +102,9 @@ export class Shard {
     };
   }
 
-  /** Looks for bulk tasks that this node must run. `checked` gets each of their commands, and returns the one to execute. */
-  wakeBulk(checked: BulkCheck): void {
-    const { replica } = this;
-    const call = async (command: Command) => replica.call(await checked(command));
-    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.clock, this.log);
+  /** Looks for bulk tasks that this node must run. */
+  wakeBulk(): void {
+    this.bulk ??= new BulkRunner(this.replica, this.archive, this.clock, this.log);
     this.bulk.wake();
   }
 

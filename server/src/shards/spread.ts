@@ -1,59 +1,65 @@
+// Spreads the leaders of the shards evenly over the healthy nodes, because a shard's leader does most of the work of its
+// calls. Only the leader of shard 0 decides, so there is one move at a time. Shard 0 itself never moves for this, so that
+// `corvo cluster transfer` has a lasting effect.
 import { type Clock, repeat } from "@corvo/protocol";
-import type { GroupFacts, InGroup } from "../cluster/in-group.js";
+import { type GroupFacts, groupFacts } from "../cluster/group-facts.js";
+import { moveLeader } from "../cluster/in-all-shards.js";
+import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
 import type { Closable } from "../startup/closers.js";
-import type { ShardLoads } from "./loads.js";
-import { type Layout, type Move, SpreadPlan } from "./spread-plan.js";
 
 const checkMs = 1000;
+/** This many checks in a row must want a move, so that a short hiccup of a node moves nothing. */
+const checksInRow = 3;
+/** Calls wait while a leader tries to hand a shard over, so a failed try is not repeated sooner than this. */
+const pauseAfterFailureMs = 30_000;
 
-/**
- * Spreads the leaders of the shards over the nodes by their load. Only the leader of the first shard decides, so there is one
- * move at a time.
- */
-export function spreadLeaders(
-  memberships: readonly InGroup[],
-  loads: Pick<ShardLoads, "perSecond">,
-  log: Log,
-  clock: Clock,
-): Closable {
-  const plan = new SpreadPlan();
-  let isMoving = false;
-  const carryOut = async ({ shard, to }: Move, { shards }: Layout): Promise<void> => {
-    isMoving = true;
-    const refusal = await memberships[shard].moveLeader(to);
-    isMoving = false;
-    if (refusal?.reason !== "UNAVAILABLE") plan.tried(shard, clock.monotonicMs());
-    const facts = { shard, from: shards[shard].leader, to, events_per_second: shards[shard].load };
+export interface Move {
+  shard: number;
+  to: string;
+}
+
+/** `memberships` has this node's membership in each shard. */
+export function spreadLeaders(memberships: readonly Membership[], log: Log, clock: Clock): Closable {
+  let wanted = 0;
+  let pausedUntilMs = 0;
+  const carryOut = async ({ shard, to }: Move): Promise<void> => {
+    pausedUntilMs = Number.POSITIVE_INFINITY;
+    const facts = { shard, from: memberships[shard].leader?.name, to };
+    const refusal = await moveLeader(memberships[shard], to);
+    pausedUntilMs = refusal?.reason === "TRANSFER_FAILED" ? clock.monotonicMs() + pauseAfterFailureMs : 0;
     if (refusal === undefined) log.info("moved the leader of a shard to spread the load", facts);
     else log.debug("the leader of a shard was not moved", { ...facts, reason: refusal.message });
   };
   const close = repeat(clock, checkMs, () => {
-    const layout = isMoving ? undefined : layoutOf(memberships, loads.perSecond);
-    const move = plan.next(layout, clock.monotonicMs());
-    if (layout !== undefined && move !== undefined) void carryOut(move, layout);
+    if (clock.monotonicMs() < pausedUntilMs) return;
+    const [first] = memberships;
+    const move = first.hasPeers && first.takesWrites ? nextMove(memberships.map(groupFacts)) : undefined;
+    wanted = move === undefined ? 0 : wanted + 1;
+    if (move !== undefined && wanted >= checksInRow) void carryOut(move);
   });
   return { close };
 }
 
-/** Undefined: another node decides, or leaders must stay where they are. */
-function layoutOf(memberships: readonly InGroup[], loads: readonly number[]): Layout | undefined {
-  if (!memberships[0].facts().takesWrites) return undefined;
-  const groups = memberships.map((one) => one.facts());
-  const names = groups[0].members.map(({ name }) => name);
-  if (!groups.every((one) => isWhole(one, names))) return undefined;
-  const mayLead = (name: string): boolean =>
-    groups.every(({ members }) => members.some((one) => one.name === name && one.mayLead));
-  return {
-    shards: groups.map(({ leader = "" }, shard) => ({ leader, load: loads[shard] })),
-    takers: names.filter(mayLead),
-  };
-}
-
-/** The shard has a leader and exactly these members. All vote, answer and have a recent state. */
-function isWhole({ leader, isBehind, members }: GroupFacts, names: readonly string[]): boolean {
-  if (leader === undefined || isBehind || members.length !== names.length) return false;
-  return members.every(
-    (one) => names.includes(one.name) && one.voter && !one.rejoining && one.isReachable && !one.isBehind,
-  );
+/**
+ * Returns the next move, or undefined when all leaders are healthy and no node leads two shards more than another one.
+ * Nothing moves while a shard elects a leader.
+ */
+export function nextMove(groups: readonly Pick<GroupFacts, "leader" | "members">[]): Move | undefined {
+  const leaders = groups.flatMap(({ leader }) => leader ?? []);
+  if (leaders.length < groups.length) return undefined;
+  const isHealthy = (name: string): boolean =>
+    groups.every(({ members }) =>
+      members.some(
+        (one) => one.name === name && one.voter && !one.rejoining && one.isReachable && !one.isBehind && one.mayLead,
+      ),
+    );
+  const shardsOf = (name: string): number => leaders.filter((leader) => leader === name).length;
+  const healthy = groups[0].members.map(({ name }) => name).filter(isHealthy);
+  const [to] = healthy.sort((a, b) => shardsOf(a) - shardsOf(b) || a.localeCompare(b));
+  if (to === undefined) return undefined;
+  const burden = (shard: number): number =>
+    healthy.includes(leaders[shard]) ? shardsOf(leaders[shard]) : Number.MAX_SAFE_INTEGER;
+  const [shard] = [...leaders.keys()].slice(1).sort((a, b) => burden(b) - burden(a) || b - a);
+  return burden(shard) >= shardsOf(to) + 2 ? { shard, to } : undefined;
 }

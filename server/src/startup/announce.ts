@@ -1,4 +1,5 @@
 import type { AddressInfo } from "node:net";
+import type { SharedParts } from "../group.js";
 import type { Log } from "../log.js";
 import { serverVersion } from "../version.js";
 import { saferNode } from "./node-version.js";
@@ -30,6 +31,14 @@ export function announceReady(address: AddressInfo, open: boolean, options: Serv
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)
     log.warn("the admin password is easy to guess", { hint: `use ${passwordLengthMin} characters or more` });
   log.info("corvo server ready", { bind: `${hostOf(address)}:${address.port}`, url: urlOf(address, options) });
+}
+
+export function warnIfShardsAreIdle({ shards, namespaces, membership, log }: SharedParts): void {
+  if (shards.length === 1 || membership?.receivesCopy || namespaces.byShard().flat().length > 1) return;
+  log.warn("this server has several shards but only one namespace, so only shard 0 is used", {
+    shards: shards.length,
+    hint: "a namespace lives in one shard; to spread the load, give each application its own: corvo namespaces create NAME",
+  });
 }
 
 /** How programs on this machine reach the server. */

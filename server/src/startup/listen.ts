@@ -3,6 +3,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { repeat, scanJsonValue } from "@corvo/protocol";
 import {
+  type Authenticate,
   accessOf,
   Budget,
   type BufferedHandler,
@@ -10,6 +11,7 @@ import {
   createRestHandler,
   Listener,
   type ListenerOptions,
+  methodPath,
   type NodeHandler,
   OpenLimit,
   type Port,
@@ -27,10 +29,12 @@ import { ForwardRules } from "../cluster/forward-rules.js";
 import { openStreamPorts } from "../codeq/streams/ports.js";
 import { Dashboard } from "../dashboard.js";
 import { documents } from "../documents.js";
-import type { Group } from "../group.js";
+import type { Group, Groups } from "../group.js";
 import { httpHandler } from "../http.js";
 import type { Guard } from "../interceptors/authorize.js";
 import { publicRoutes } from "../methods.js";
+import { needsShard } from "../shards/methods.js";
+import { ShardPlacement } from "../shards/placement.js";
 import type { Closable } from "./closers.js";
 import type { Observers } from "./observers.js";
 import { openPort } from "./open-port.js";
@@ -50,15 +54,16 @@ export interface Listening extends Closable {
 /** Options of all protocols. */
 type Shared = Required<Pick<ListenerOptions, "limits" | "clock" | "authenticate" | "observe" | "onError" | "budget">>;
 
-/** Serves a group on a new port, or on that of the previous server in this process. */
+/** Serves all shards on a new port, or on that of the previous server in this process. */
 export async function listen(
-  group: Group,
+  groups: Groups,
   observers: Observers,
   restart: Restart,
   port: Port | undefined,
 ): Promise<Listening> {
+  const [group] = groups;
   const { guard, options } = group;
-  const published = guard.wrap(publicRoutes(group, observers.traces));
+  const published = guard.wrap(publicRoutes(groups, observers.traces));
   const services = [...new Set(published.map((route) => route.method.parent))];
   const anonymous = new OpenLimit(
     "open streams without a credential",
@@ -76,25 +81,19 @@ export async function listen(
   const shared: Shared = {
     limits: { connectionsMax: options.connectionsMax, jsonValueBytesMax: valueBytesMax(options.payloadBytesMax) },
     clock: group.clock,
-    authenticate: group.codeq.before(requests.authenticate),
+    authenticate: placingNamespaces(group, published, group.codeq.before(requests.authenticate)),
     observe: requests.observer,
     onError: requests.onError,
     budget: new Budget(transportLimits.bufferedBytesMax, group.clientNames),
   };
-  const rest = restHandler(group, published, shared);
+  const rest = restHandler(groups, published, shared);
   requests.nameRoutes(routes, rest.table);
-  const placement =
-    group.cluster &&
-    new Forwarding(group.cluster, new ForwardRules(published, rest.table, options.shards), {
-      ...shared,
-      authenticate: group.codeq.before(guard.authenticate) as Guard["authenticate"],
-      count: (outcome) => observers.metrics.forwarded.inc({ outcome }),
-    });
+  const placement = placementOf(groups, new ForwardRules(published, rest.table, options.shards), shared, observers);
   const state = { accepting: true };
   const serving: ListenerOptions = {
     ...shared,
     routes,
-    http: otherRequests(group, observers, rest, shared, state),
+    http: otherRequests(groups, observers, rest, shared, state),
     whole: counted(rest.whole, observers),
     compression: options.compression,
     corsOrigins: options.corsOrigins,
@@ -120,9 +119,11 @@ export async function listen(
       health.set(false);
       stopExpiry();
       // Long polls and event streams must end before the port closes.
-      group.replica.endLongPolls();
-      group.events.close();
-      const graceMs = group.membership?.inAllShards.some((one) => one.facts().hasStopped)
+      for (const { replica, events } of groups) {
+        replica.endLongPolls();
+        events.close();
+      }
+      const graceMs = group.membership?.inAllShards.some((one) => one.mender.hasStopped)
         ? 0
         : options.shutdownTimeoutMs;
       await listener.close({ graceMs });
@@ -130,7 +131,33 @@ export async function listen(
   };
 }
 
-function restHandler({ options, replica }: Group, routes: readonly Route[], shared: Shared): RestHandler {
+/** With several shards, makes a call wait after its authentication until its namespace has the shard that it needs. */
+function placingNamespaces({ shards, namespaces }: Group, routes: readonly Route[], usual: Authenticate): Authenticate {
+  if (shards.length === 1) return usual;
+  const paths = new Set(routes.flatMap(({ method }) => (needsShard(method) ? methodPath(method) : [])));
+  return (header, path, peer, call) => {
+    const who = usual(header, path, peer, call);
+    return paths.has(path) ? namespaces.withShard(who) : who;
+  };
+}
+
+/** Returns what decides which node serves a request, or undefined if this node cannot have others. */
+function placementOf(groups: Groups, rules: ForwardRules, shared: Shared, { metrics }: Observers) {
+  const [first] = groups;
+  const clusters = groups.flatMap(({ cluster }) => cluster ?? []);
+  const forwardings = clusters.map(
+    (cluster) =>
+      new Forwarding(cluster, rules, {
+        ...shared,
+        authenticate: first.codeq.before(first.guard.authenticate) as Guard["authenticate"],
+        count: (outcome) => metrics.forwarded.inc({ outcome }),
+      }),
+  );
+  return forwardings.length > 1 ? new ShardPlacement(first, rules, clusters, forwardings) : forwardings.at(0);
+}
+
+function restHandler(groups: Groups, routes: readonly Route[], shared: Shared): RestHandler {
+  const [{ options, namespaces }] = groups;
   return createRestHandler({
     ...shared,
     routes,
@@ -138,7 +165,7 @@ function restHandler({ options, replica }: Group, routes: readonly Route[], shar
     scanJson: scanJsonValue,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
     rawBodyBytesMax: options.payloadBytesMax || undefined, // the body is the payload
-    seen: () => replica.engine.appliedIndex,
+    seen: (principal) => groups[namespaces.shardOfCaller(principal)].replica.engine.appliedIndex,
   });
 }
 
@@ -152,12 +179,13 @@ function valueBytesMax(payloadBytesMax: number): number {
 
 /** Handles all requests except RPC: administration, probes, documents, REST. */
 function otherRequests(
-  group: Group,
+  groups: Groups,
   { metrics }: Observers,
   rest: RestHandler,
   shared: Shared,
   state: { accepting: boolean },
 ): NodeHandler {
+  const [group] = groups;
   const { guard, options } = group;
   const saveAll = accessOf(AdminService.method.backup, restExtensions);
   const admin = adminHttp({
@@ -170,6 +198,7 @@ function otherRequests(
   });
   const http = httpHandler({
     ...group,
+    groups,
     metrics,
     rest: (req, res) => rest.handle(req, res),
     docs: options.docs ? documents() : undefined,

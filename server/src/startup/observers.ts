@@ -1,12 +1,11 @@
 import { Verb } from "@corvo/protocol";
 import { taskCallback } from "../codeq/callbacks.js";
 import { eventMetrics } from "../events/metrics.js";
-import type { Group } from "../group.js";
+import type { Group, Groups } from "../group.js";
 import type { BackgroundWork } from "../idle.js";
 import { clusterMetrics, shardMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
-import type { Shard } from "../shards/shard.js";
 import { ReadyNotifier } from "../subscriptions/notifier.js";
 import { Tracing } from "../tracing/spans.js";
 import { WebhookDeliverer } from "../webhooks/deliverer.js";
@@ -20,48 +19,53 @@ export interface Observers {
   close(): Promise<void>;
 }
 
-export async function observe(group: Group): Promise<Observers> {
-  const { replica, options, log, events, guard } = group;
-  const metrics = new Metrics(group);
-  const client = new WebhookSender(group.clock, {
+export async function observe(groups: Groups): Promise<Observers> {
+  const [first] = groups;
+  const { options, log, clock, shards, membership, reports, commitTimes } = first;
+  const metrics = new Metrics(first);
+  const client = new WebhookSender(clock, {
     allowPrivate: options.webhookAllowPrivate,
     timeoutMs: options.webhookTimeoutMs,
   });
-  const webhooks = group.shards.map((shard) => deliverWebhooks(group, shard, client));
+  const webhooks = groups.map((group) => deliverWebhooks(group, client));
+  const notifiers = groups.map((group) => {
+    const notifier = new ReadyNotifier(group, client);
+    group.events.onEntry(() => notifier.refilled(group.replica.engine.takeRefilled()));
+    return notifier;
+  });
   eventMetrics(
     metrics.registry,
-    events.counters,
+    groups.map(({ events }) => events.counters),
     webhooks.map(({ counters }) => counters),
   );
-  const notifier = new ReadyNotifier(group, client);
-  events.onEntry(() => {
-    for (const shard of group.shards) notifier.refilled(shard.replica.engine.takeRefilled());
-  });
-  moneyMetrics(metrics.registry, replica, group.clock);
-  if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
-  if (group.shards.length > 1) shardMetrics(metrics.registry, group);
+  moneyMetrics(
+    metrics.registry,
+    groups.map(({ replica }) => replica.engine),
+    clock,
+  );
+  if (membership) clusterMetrics(metrics.registry, membership, first);
+  if (shards.length > 1) shardMetrics(metrics.registry, first);
   const { tracesUrl: url } = options;
   const defaults = options.codeq.tracingVariables;
-  const traces = url === undefined ? undefined : await Tracing.start({ url, defaults, clock: group.clock }, log);
-  for (const [number, shard] of group.shards.entries())
-    shard.observe({
-      synced: (ms) => group.reports.syncTimes.add(ms, group.clock.monotonicMs()),
+  const traces = url === undefined ? undefined : await Tracing.start({ url, defaults, clock }, log);
+  for (const group of groups)
+    group.shard.observe({
+      synced: (ms) => reports.syncTimes.add(ms, clock.monotonicMs()),
       applied(index, commands, waitedMs, applyMs) {
         metrics.entryApplied(waitedMs, applyMs);
-        if (commands > 0) group.commitTimes.add(waitedMs, group.clock.monotonicMs());
-        group.applied(number);
-        events.notify();
-        guard.directory.refresh();
+        if (commands > 0) commitTimes.add(waitedMs, clock.monotonicMs());
+        group.applied();
         if (commands > 0) traces?.applied(index, commands, waitedMs);
       },
     });
+  // Entries may have been applied while nothing observed them.
+  for (const group of groups) group.applied();
   return {
     metrics,
     traces,
-    background: [events, notifier, ...webhooks],
+    background: [...groups.map(({ events }) => events), ...notifiers, ...webhooks],
     async close() {
-      for (const one of webhooks) one.stop();
-      notifier.stop();
+      for (const one of [...webhooks, ...notifiers]) one.stop();
       client.close();
       metrics.close();
       await traces?.close();
@@ -69,15 +73,14 @@ export async function observe(group: Group): Promise<Observers> {
   };
 }
 
-function deliverWebhooks(group: Group, shard: Shard, client: WebhookSender): WebhookDeliverer {
-  const { replica } = shard;
-  const { events, log, clock, nowMs } = group;
+function deliverWebhooks(group: Group, client: WebhookSender): WebhookDeliverer {
+  const { replica, events, log, clock, nowMs } = group;
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,
     serving: () => replica.serving,
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
-    callback: (event) => taskCallback(group, shard, event),
+    callback: (event) => taskCallback(group, event),
     clock,
     nowMs,
     random: Math.random,

@@ -1,19 +1,25 @@
 import { repeat } from "@corvo/protocol";
 import { noteUsedKeys } from "../auth/key-use.js";
 import { Conditions } from "../conditions.js";
-import type { Group } from "../group.js";
+import type { Groups } from "../group.js";
 import type { Closable } from "./closers.js";
 
 const checkIntervalMs = 1000;
 
 /** Starts periodic tasks: retention, use of keys, conditions for operators. */
-export function startTimers({ replica, options, log, clock, guard, view, nowMs, membership }: Group): Closable {
-  const conditions = new Conditions({ replica, view, clock: membership?.clock }, log);
-  const stops = [
-    repeat(clock, options.keyUseIntervalMs, () => noteUsedKeys(guard.directory, replica)),
-    repeat(clock, options.retentionIntervalMs, () => replica.purge(Math.max(0, nowMs() - options.retentionMs))),
-    repeat(clock, checkIntervalMs, () => conditions.check()),
-  ];
+export function startTimers(groups: Groups): Closable {
+  const [{ options, clock, guard, nowMs, membership, shard: first }] = groups;
+  const stops = groups.flatMap(({ replica, view, shard }) => {
+    const conditions = new Conditions(
+      { replica, view, clock: shard === first ? membership?.clock : undefined },
+      shard.log,
+    );
+    return [
+      repeat(clock, options.retentionIntervalMs, () => replica.purge(Math.max(0, nowMs() - options.retentionMs))),
+      repeat(clock, checkIntervalMs, () => conditions.check()),
+    ];
+  });
+  stops.push(repeat(clock, options.keyUseIntervalMs, () => noteUsedKeys(guard.directory, first.relay)));
   return {
     close() {
       for (const stop of stops) stop();

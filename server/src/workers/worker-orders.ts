@@ -1,6 +1,5 @@
 import type { WorkerOrder } from "@corvo/engine";
-import type { Command } from "@corvo/replica";
-import type { ReplicaAccess } from "../shards/interfaces.js";
+import type { Command, Replica } from "@corvo/replica";
 import { type FetchingWorker, namespaceOf, type WorkerRegistry } from "./worker-registry.js";
 
 /** A worker with a waiting fetch. */
@@ -23,7 +22,7 @@ export class WorkerOrders {
   private readonly waiting = new Set<WaitingFetch>();
 
   constructor(
-    private readonly replica: ReplicaAccess,
+    private readonly replica: Replica,
     private readonly table: WorkerRegistry,
   ) {}
 

@@ -126,7 +126,7 @@ type GetClusterStatusResponse struct {
 	LeaderChanges []*LeaderChange `protobuf:"bytes,24,rep,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
 	// Number of shards. Absent: one.
 	Shards int32 `protobuf:"varint,25,opt,name=shards,proto3" json:"shards,omitempty"`
-	// The state of each shard, if there are several and the caller is an admin of the server. The leader, the term and the
+	// The state of each shard, if there are several and the caller may list all namespaces. The leader, the term and the
 	// state hash above are then those of shard 0, and the counters are sums over all shards.
 	Groups []*ShardStatus `protobuf:"bytes,26,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Since when the leader leads, as far as this node has seen it. Absent: there is no leader.

@@ -102,7 +102,12 @@ export function foreignNameRefusal(
   field: string,
 ): Refusal | undefined {
   const namespace = tenant.isConfinedAdmin ? namespaceIn(name) : "";
-  if (namespace === "" || namespace === "default") return undefined;
+  return namespace === "" || namespace === "default" ? undefined : foreignName(what, name, field);
+}
+
+/** The error for a confined admin that names a queue or a schedule of another namespace. */
+export function foreignName(what: "queue" | "schedule", name: string, field?: string): Refusal {
+  const namespace = namespaceIn(name);
   const message = `${what} "${name}" is in another namespace, and with several shards a request can use only one namespace; ${selectIt(`"${namespace}"`)}. ${noLinks}`;
   return refuse("UNSUPPORTED", message, { field });
 }

@@ -63,7 +63,11 @@ export class BufferedLane implements BufferedHost {
   serve(head: Head, body: Uint8Array, connection: BufferedConnection): boolean {
     const { verb, url, headers } = head;
     const { placement } = this.context;
-    if (placement?.active === true && !placement.isHere({ verb, path: pathOf(url), header: headers })) return false;
+    if (
+      placement?.active === true &&
+      !placement.isHere({ verb, path: pathOf(url), header: headers, peer: connection.guard.peer })
+    )
+      return false;
     if (headers.origin !== undefined) return false; // a request of a web page: the response may need more headers
     const route = this.context.routes.get(url);
     if (route === undefined)

@@ -192,11 +192,13 @@ export class Http1Server {
     // Node drops headers beyond its count without a word; a dropped one could be the one that forbids.
     if (req.rawHeaders.length > 2 * limits.headersMax) return refuse(exchange(), 431, { connection: "close" });
     const path = pathOf(req.url ?? "");
-    if (this.isHereAgain(connection, { path, verb, header: req.headers })) res.shouldKeepAlive = false;
+    if (this.isHereAgain(connection, { path, verb, header: req.headers, peer: guard.peer }))
+      res.shouldKeepAlive = false;
     this.router.route({
       path,
       verb,
       header: req.headers,
+      peer: guard.peer,
       http2: false,
       forwarded: false,
       isGone: () => req.socket.destroyed,

@@ -271,7 +271,7 @@ export class Exchange extends OpenCall implements Call {
     }
     if (this.extra !== undefined) headers.push(...this.extra);
     if (this.admitted && context.seen !== undefined && this.extra?.includes(seenHeader) !== true)
-      headers.push(seenHeader, String(context.seen()));
+      headers.push(seenHeader, String(context.seen(this.principal)));
     this.finish();
     noteResponse(body.length);
     writeHead(res, status, headers);

@@ -44,10 +44,10 @@ export interface RestOptions {
   authenticate?: Authenticate;
   observe?: Observer;
   /**
-   * Log index that this node has applied. Every response to an authenticated caller has it in `Corvo-Log-Index`, unless
+   * The log index that this node has applied for a caller. Every response to an authenticated caller has it in `Corvo-Log-Index`, unless
    * the handler has set the header.
    */
-  seen?: () => number;
+  seen?: (principal: unknown) => number;
   /** Receives the causes of errors, which are never sent to callers. */
   onError?: OnError;
   /** Memory for unfinished bodies. Can be shared with the other protocols. */
@@ -75,7 +75,7 @@ export interface RestContext {
   readonly clock: Clock;
   readonly authenticate: Authenticate | undefined;
   readonly observe: Observer;
-  readonly seen: (() => number) | undefined;
+  readonly seen: ((principal: unknown) => number) | undefined;
   readonly onError: OnError;
   readonly budget: Budget;
   /** Requests in progress. */

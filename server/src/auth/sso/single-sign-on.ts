@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import type { BlockList } from "node:net";
 import { fromBinary } from "@bufbuild/protobuf";
+import type { Engine } from "@corvo/engine";
 import { EntityKind, Settings } from "@corvo/engine";
 import { SetSsoSettingsRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import type { VerifiedToken } from "@corvo/identity";
 import { type RpcError, refused } from "@corvo/transport";
-import type { EngineAccess } from "../../shards/interfaces.js";
 import { isIn } from "../addresses.js";
 import { credentialOf, isJwt } from "../credential.js";
 import { otherOrigin } from "../page-origin.js";
@@ -19,7 +19,7 @@ import { type SignedIn, TokenPeople } from "./token-people.js";
 type Headers = (name: string) => string | undefined;
 
 export interface SsoOptions {
-  engine: EngineAccess;
+  engine: Engine;
   flags: SsoSettings;
   trustedProxies: BlockList | undefined;
   nowMs: () => number;

@@ -7,7 +7,7 @@ import {
   ServerEventSchema,
 } from "@corvo/gen/producerpb/producer_pb.js";
 import { isUtf8Range } from "@corvo/protocol";
-import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
+import { type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
@@ -15,14 +15,15 @@ import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
 import { batchMax, refusalText, Session } from "./session.js";
+import type { Move, OpenSession } from "./tenant-streams.js";
 
 type Answer = MessageInitShape<typeof ServerEventSchema>;
 type Ack = MessageInitShape<typeof CreateAckSchema>;
 
 /** `producerpb.ProducerStream`. */
-export function producerStream(group: Group): BidiHandler {
+export function producerStream(group: Group): OpenSession {
   const creator = new TaskCreator(group);
-  return { kind: "bidi", open: (call, out) => new ProducerSession(group, call, out, creator) };
+  return (call, out, move) => new ProducerSession(group, call, out, move, creator);
 }
 
 class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerEventSchema> {
@@ -32,9 +33,10 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     group: Group,
     stream: Call,
     out: MessageSink,
+    move: Move,
     private readonly creator: TaskCreator,
   ) {
-    super(group, stream, out, ProducerEventSchema, ServerEventSchema);
+    super(group, stream, out, move, ProducerEventSchema, ServerEventSchema);
   }
 
   protected async hello({ event }: ProducerEvent): Promise<[CodeqCaller, Answer]> {

@@ -24,9 +24,16 @@ test.each(["during", "after"])(
       seen.push("watched");
       return () => seen.push("forgotten");
     };
-    const group = { guard: { watch }, clock: new ManualClock() } as unknown as Group;
+    const group = { guard: { watch }, namespaces: { catchUp() {} }, clock: new ManualClock() } as unknown as Group;
     const out = { send() {}, end() {} } as MessageSink;
-    const greeted = new Greeted(group, { onAbort } as Call, out, EmptySchema, EmptySchema).message(new Uint8Array());
+    const greeted = new Greeted(
+      group,
+      { onAbort } as Call,
+      out,
+      async () => undefined,
+      EmptySchema,
+      EmptySchema,
+    ).message(new Uint8Array());
     if (when === "during") reset.abort();
     await greeted;
     reset.abort();

@@ -6,6 +6,7 @@ import { CallParts } from "../call-parts.js";
 import type { CodeqCaller } from "../caller.js";
 import { memoryOfEvent } from "../memory.js";
 import { limitTexts } from "../short-fields.js";
+import type { Move } from "./tenant-streams.js";
 
 /** Events of one stream that are worked on at a time. Above it, the client has to wait. */
 const busyMax = 256;
@@ -35,12 +36,15 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   private readonly busyParts: CallParts;
   private readonly waitingParts: CallParts;
   private readonly cancelHelloTimer: () => void;
+  /** The stream that serves the caller in another shard, if there is one. */
+  private successor: BidiStream | undefined;
   private leave = (): void => {};
 
   constructor(
     protected readonly group: Group,
     protected readonly stream: Call,
     private readonly out: MessageSink,
+    private readonly move: Move,
     private readonly events: Event,
     private readonly answers: Answer,
   ) {
@@ -59,10 +63,11 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   protected abstract waits(event: MessageShape<Event>): boolean;
 
   message(bytes: Uint8Array): void | Promise<void> {
+    if (this.successor !== undefined) return this.successor.message(bytes);
     // The transport reuses its buffer, and the fields of type `bytes` are views of what is decoded.
     const event = decode(this.events, new Uint8Array(bytes));
     const items = limitTexts(this.events, event);
-    if (this.caller === undefined) return this.begin(event);
+    if (this.caller === undefined) return this.begin(event, bytes);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
     this.caller.identity.used = true;
@@ -92,17 +97,21 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   /** The client sends no more. What runs is finished; what waits for tasks ends. */
   async end(): Promise<void> {
+    if (this.successor !== undefined) return this.successor.end();
     this.cancelHelloTimer();
     this.waitingParts.abort();
     await Promise.all([...this.busy, ...this.waiting]);
     this.leave();
   }
 
-  private async begin(event: MessageShape<Event>): Promise<void> {
+  private async begin(event: MessageShape<Event>, bytes: Uint8Array): Promise<void> {
+    await this.group.namespaces.catchUp(() => !this.stream.aborted); // the key may be new
     const [caller, answer] = await this.hello(event);
     this.cancelHelloTimer();
-    this.caller = caller;
     this.stream.identified?.(caller);
+    this.successor = await this.move(caller);
+    if (this.successor !== undefined) return this.successor.message(bytes);
+    this.caller = caller;
     // A request for tasks can wait for months, and the key is not checked meanwhile.
     if (caller.isOfCorvo) this.leave = this.group.guard.watch(caller, this.access, (why) => this.out.end(why));
     this.stream.onAbort(this.leave); // at once, if the client has left during the check

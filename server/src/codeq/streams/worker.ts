@@ -10,15 +10,7 @@ import {
   WorkerEventSchema,
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { checkJson, isJsonObject } from "@corvo/protocol";
-import {
-  accessOf,
-  type BidiHandler,
-  type Call,
-  type MessageSink,
-  RpcError,
-  refused,
-  restExtensions,
-} from "@corvo/transport";
+import { accessOf, type Call, type MessageSink, RpcError, refused, restExtensions } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { timestamp } from "../../rpc/messages.js";
 import { streamAccess } from "../access.js";
@@ -33,6 +25,7 @@ import { checkOutcomes } from "../outcomes.js";
 import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
 import { wholeSeconds } from "../times.js";
 import { batchMax, refusalText, Session } from "./session.js";
+import type { Move, OpenSession } from "./tenant-streams.js";
 
 type Answer = MessageInitShape<typeof ServerEventSchema>;
 
@@ -60,10 +53,10 @@ function need(scope: string, method: DescMethod): (caller: CodeqCaller) => boole
 }
 
 /** `workerpb.WorkerStream`. */
-export function workerStream(group: Group): BidiHandler {
+export function workerStream(group: Group): OpenSession {
   const claims = new TaskClaims(group);
   const holder = new TaskHolder(group);
-  return { kind: "bidi", open: (call, out) => new WorkerSession(group, call, out, claims, holder) };
+  return (call, out, move) => new WorkerSession(group, call, out, move, claims, holder);
 }
 
 class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEventSchema> {
@@ -74,10 +67,11 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     group: Group,
     stream: Call,
     out: MessageSink,
+    move: Move,
     private readonly claims: TaskClaims,
     private readonly holder: TaskHolder,
   ) {
-    super(group, stream, out, WorkerEventSchema, ServerEventSchema);
+    super(group, stream, out, move, WorkerEventSchema, ServerEventSchema);
   }
 
   protected async hello({ event }: WorkerEvent): Promise<[CodeqCaller, Answer]> {

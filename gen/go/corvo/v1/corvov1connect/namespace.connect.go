@@ -54,8 +54,7 @@ const (
 
 // NamespaceServiceClient is a client for the corvo.v1.NamespaceService service.
 type NamespaceServiceClient interface {
-	// Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-	// through their first use. Callers of a namespace other than `default` see only their own.
+	// Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
 	// Creates a namespace. Fails with `already_exists` if the name is in use.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
@@ -149,8 +148,7 @@ func (c *namespaceServiceClient) SetNamespaceRateLimit(ctx context.Context, req 
 
 // NamespaceServiceHandler is an implementation of the corvo.v1.NamespaceService service.
 type NamespaceServiceHandler interface {
-	// Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-	// through their first use. Callers of a namespace other than `default` see only their own.
+	// Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
 	// Creates a namespace. Fails with `already_exists` if the name is in use.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)

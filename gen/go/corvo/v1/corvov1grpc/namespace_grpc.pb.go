@@ -38,8 +38,7 @@ const (
 // of `default` and on an open server, the header `X-Corvo-Namespace` chooses one. Within a namespace, queues have their
 // plain names, and data of other namespaces is `not_found`.
 type NamespaceServiceClient interface {
-	// Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-	// through their first use. Callers of a namespace other than `default` see only their own.
+	// Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
 	ListNamespaces(ctx context.Context, in *ListNamespacesRequest, opts ...grpc.CallOption) (*ListNamespacesResponse, error)
 	// Creates a namespace. Fails with `already_exists` if the name is in use.
 	CreateNamespace(ctx context.Context, in *CreateNamespaceRequest, opts ...grpc.CallOption) (*CreateNamespaceResponse, error)
@@ -117,8 +116,7 @@ func (c *namespaceServiceClient) SetNamespaceRateLimit(ctx context.Context, in *
 // of `default` and on an open server, the header `X-Corvo-Namespace` chooses one. Within a namespace, queues have their
 // plain names, and data of other namespaces is `not_found`.
 type NamespaceServiceServer interface {
-	// Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-	// through their first use. Callers of a namespace other than `default` see only their own.
+	// Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
 	ListNamespaces(context.Context, *ListNamespacesRequest) (*ListNamespacesResponse, error)
 	// Creates a namespace. Fails with `already_exists` if the name is in use.
 	CreateNamespace(context.Context, *CreateNamespaceRequest) (*CreateNamespaceResponse, error)

@@ -479,8 +479,7 @@ export const SetNamespaceRateLimitResponseSchema: GenMessage<SetNamespaceRateLim
  */
 export const NamespaceService: GenService<{
   /**
-   * Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-   * through their first use. Callers of a namespace other than `default` see only their own.
+   * Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
    *
    * @generated from rpc corvo.v1.NamespaceService.ListNamespaces
    */

@@ -1,0 +1,47 @@
+// What this node knows about the Raft group of one shard, as plain data for the status, the health checks, the metrics and
+// the spreading of leaders.
+import type { RaftNode } from "@corvo/raft";
+import type { Membership } from "./membership.js";
+import { isReachable } from "./status.js";
+
+export interface GroupFacts extends Pick<Membership, "hasPeers" | "receivesCopy"> {
+  /** The name of the leader, if one is known. */
+  leader: string | undefined;
+  members: MemberInGroup[];
+}
+
+export interface MemberInGroup {
+  name: string;
+  voter: boolean;
+  rejoining: boolean;
+  isReachable: boolean;
+  /** It has reported that its state is not recent. */
+  isBehind: boolean;
+  /** Nothing speaks against it as the leader. */
+  mayLead: boolean;
+}
+
+export function groupFacts(membership: Membership): GroupFacts {
+  const { hasPeers, receivesCopy, self, health, reports } = membership;
+  const members = membership.members.all().map(({ id, name, voter, rejoining }) => ({
+    name,
+    voter,
+    rejoining: rejoining === true,
+    isReachable: isReachable(membership, id),
+    isBehind: reports.isBehind(id),
+    mayLead: (id === self.id ? health?.mayLead : health?.otherMayLead(id)) === true,
+  }));
+  return { hasPeers, receivesCopy, members, leader: membership.leader?.name };
+}
+
+/** Returns how many log entries each other node lacks, by node name. It is empty unless this node leads the group. */
+export function followerLags({ members }: Membership, raft: RaftNode): Map<string, number> {
+  const lags = new Map<string, number>();
+  if (raft.role !== "leader") return lags;
+  const names = new Map(members.all().map(({ id, name }) => [id, name]));
+  for (const { id, match } of raft.status().progress) {
+    const name = id === raft.id ? undefined : names.get(id);
+    if (name !== undefined) lags.set(name, (lags.get(name) ?? 0) + Math.max(0, raft.lastIndex - match));
+  }
+  return lags;
+}

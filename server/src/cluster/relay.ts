@@ -1,0 +1,94 @@
+// Brings a command to the leader of its shard from any node. Requests of clients never need this, because they are
+// forwarded whole. It is for the few commands that a node adds by itself to a log that another node may lead: audit
+// records, the last use of keys, the shard of a new namespace, imports, and redeliveries of server-wide webhooks.
+import type { ServerHttp2Stream } from "node:http2";
+import { buffer } from "node:stream/consumers";
+import { deserialize, serialize } from "node:v8";
+import { isRefusal, type Refusal, sleep } from "@corvo/protocol";
+import { accessLost, type Command, notLeader, outcomeUnknown, type Replica } from "@corvo/replica";
+import { askLeader } from "./ask-leader.js";
+import type { Membership } from "./membership.js";
+
+const path = "/peer/command";
+/** A command waits this long for a leader. */
+const leaderWaitMs = 10_000;
+const retryMs = 25;
+
+type Outcome = Uint8Array | Refusal;
+
+interface Request {
+  command: Command;
+  isDryRun: boolean;
+}
+
+export class CommandRelay {
+  /** `membership` is undefined on a node that cannot have others. */
+  constructor(
+    private readonly replica: Pick<Replica, "call" | "dryRun" | "serving">,
+    private readonly membership: Pick<Membership, "clock" | "http" | "hasPeers" | "leader" | "whenLeader"> | undefined,
+  ) {
+    membership?.http.on(path, (stream) => {
+      stream.on("error", () => {}); // the reader gets it, too
+      this.serve(stream).catch(() => stream.destroy());
+    });
+  }
+
+  get hasLeader(): boolean {
+    return this.membership?.hasPeers !== true || this.membership.leader !== undefined;
+  }
+
+  /**
+   * Executes a command and returns its response or its refusal. It never rejects. If the leader is lost while it has the
+   * command, the outcome is unknown, and the command is not sent again.
+   */
+  call(command: Command): Promise<Outcome> {
+    return this.atLeader({ command, isDryRun: false });
+  }
+
+  /** Returns the refusal that the command would get, if any. */
+  async dryRun(command: Command): Promise<Refusal | undefined> {
+    const outcome = await this.atLeader({ command, isDryRun: true });
+    return isRefusal(outcome) ? outcome : undefined;
+  }
+
+  private async atLeader(request: Request): Promise<Outcome> {
+    const { membership } = this;
+    if (!membership?.hasPeers) return this.execute(request);
+    const { clock } = membership;
+    const untilMs = clock.monotonicMs() + leaderWaitMs;
+    for (;;) {
+      const leader = await membership.whenLeader(untilMs - clock.monotonicMs());
+      if (leader === undefined) return notLeader();
+      const outcome =
+        accessLost(request.command) ??
+        (await (this.replica.serving ? this.execute(request) : send(membership.http, leader.peerAddress, request)));
+      if (!isRefusal(outcome) || outcome.reason !== "NOT_LEADER" || clock.monotonicMs() >= untilMs) return outcome;
+      await sleep(clock, retryMs);
+    }
+  }
+
+  private async execute({ command, isDryRun }: Request): Promise<Outcome> {
+    return isDryRun ? ((await this.replica.dryRun(command)) ?? new Uint8Array(0)) : this.replica.call(command);
+  }
+
+  private async serve(stream: ServerHttp2Stream): Promise<void> {
+    const outcome = await this.execute(deserialize(await buffer(stream)));
+    stream.respond({ ":status": 200 });
+    // The other node goes on, and can ask the next leader.
+    stream.end(serialize(isRefusal(outcome) && outcome.reason === "SHUTTING_DOWN" ? notLeader() : outcome));
+  }
+}
+
+async function send(http: Membership["http"], address: string, { command, isDryRun }: Request): Promise<Outcome> {
+  const body = serialize({ command: { ...command, mayGoOn: undefined }, isDryRun } satisfies Request);
+  const asked = askLeader(http, address, { ":method": "POST", ":path": path }, body, new AbortController().signal);
+  const answer = await asked.catch(() => "unsent" as const); // the connection was just ending
+  if (answer === "lost") return outcomeUnknown();
+  // A node that is still starting does not know the path yet.
+  if (typeof answer === "string" || Number(answer.headers[":status"]) !== 200) return notLeader();
+  try {
+    return deserialize(Buffer.concat([...answer.parts, ...(answer.rest ? [await buffer(answer.rest)] : [])]));
+  } catch {
+    return outcomeUnknown();
+  }
+}

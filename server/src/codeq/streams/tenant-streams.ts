@@ -1,0 +1,119 @@
+// The token of a codeQ stream is in its first message, so its shard is not known when the stream opens. It starts in
+// shard 0 on the node that the client has reached. After the first message it moves to the shard of its tenant, and if
+// another node leads that shard, this node passes the messages on in both directions.
+import type { ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
+import { Readable } from "node:stream";
+import { Code } from "@connectrpc/connect";
+import { createEnvelopeReadableStream, encodeEnvelope } from "@connectrpc/connect/protocol";
+import { codeToString } from "@connectrpc/connect/protocol-connect";
+import {
+  type BidiHandler,
+  type BidiStream,
+  type Call,
+  endOnlyWhenComplete,
+  type MessageSink,
+  methodPath,
+  RpcError,
+  refused,
+  resetStream,
+} from "@corvo/transport";
+import type { Cluster } from "../../cluster/cluster.js";
+import { leaderUnavailable } from "../../cluster/forward-call.js";
+import { clientHeader, withoutConnection } from "../../cluster/forward-headers.js";
+import { written } from "../../cluster/room.js";
+import type { Group, Groups } from "../../group.js";
+import type { CodeqCaller } from "../caller.js";
+
+const leaderWaitMs = 10_000;
+/** Marks a stream that a node has passed on, so that it is not passed on again. */
+const relayedHeader = "corvo-relayed";
+
+/** Returns the stream that takes over for a caller, or undefined if the present one serves it. */
+export type Move = (caller: CodeqCaller) => Promise<BidiStream | undefined>;
+
+/** Opens the session of one shard. */
+export type OpenSession = (call: Call, out: MessageSink, move: Move) => BidiStream;
+
+export class TenantStreams implements BidiHandler {
+  readonly kind = "bidi";
+  private readonly sessions: readonly OpenSession[];
+
+  constructor(
+    private readonly groups: Groups,
+    sessionsOf: (group: Group) => OpenSession,
+  ) {
+    this.sessions = groups.map(sessionsOf);
+  }
+
+  open(call: Call, out: MessageSink): BidiStream {
+    return this.openIn(0, call, out);
+  }
+
+  private openIn(here: number, call: Call, out: MessageSink): BidiStream {
+    const [{ namespaces }] = this.groups;
+    return this.sessions[here](call, out, async (caller) => {
+      if (this.groups.length === 1) return undefined;
+      const error = await namespaces.place(caller.namespace);
+      if (error !== undefined) throw error;
+      const shard = namespaces.shardOfCaller(caller);
+      const { cluster } = this.groups[shard];
+      if (cluster?.hasPeers) {
+        const leader = await cluster.whenLeader(leaderWaitMs, () => !call.aborted);
+        const mustRelay = !cluster.leads;
+        if (leader === undefined || (mustRelay && call.header(relayedHeader) !== undefined)) throw leaderUnavailable();
+        if (mustRelay) return relay(cluster, leader.peerAddress, call, out);
+      }
+      return shard === here ? undefined : this.openIn(shard, call, out);
+    });
+  }
+}
+
+/** Opens the same stream at another node over gRPC, and connects both. */
+function relay({ http }: Cluster, address: string, call: Call, out: MessageSink): BidiStream {
+  // The messages are already decoded, so the headers that describe their encoding no longer apply.
+  const kept = [...call.headers()].filter(([name]) => !/^(content|grpc|connect|accept)-|^te$/.test(name));
+  const headers = {
+    ...withoutConnection(Object.fromEntries(kept)),
+    ":method": "POST",
+    ":path": methodPath(call.method),
+    ":scheme": "http",
+    ":authority": call.header("host") ?? "localhost",
+    "content-type": "application/grpc",
+    te: "trailers",
+    [clientHeader]: call.peer,
+    [relayedHeader]: "1",
+  };
+  const stream = http.request(address, headers, { endStream: false });
+  endOnlyWhenComplete(stream);
+  call.onAbort(() => resetStream(stream));
+  const answered = passAnswers(stream, out);
+  return {
+    message: (bytes) => (stream.destroyed ? undefined : written(stream, encodeEnvelope(0, bytes))),
+    end() {
+      stream.end();
+      return answered;
+    },
+  };
+}
+
+/** Sends the other node's messages to the client as fast as that reads them, and ends with the same status. */
+async function passAnswers(stream: ClientHttp2Stream, out: MessageSink): Promise<void> {
+  const status: IncomingHttpHeaders = {};
+  const note = (headers: IncomingHttpHeaders): void => void Object.assign(status, headers);
+  stream.on("response", note).on("trailers", note);
+  try {
+    for await (const { data } of readEnvelopes(stream)) await out.send(data);
+  } catch {
+    // The status is missing, which the client learns below.
+  }
+  const code = Number(status["grpc-status"]);
+  if (code === 0) return out.end();
+  if (!(code in Code)) return out.end(refused("NOT_LEADER", "another node leads now; connect again"));
+  out.end(new RpcError(codeToString(code), "", decodeURIComponent(String(status["grpc-message"] ?? ""))));
+}
+
+function readEnvelopes(stream: ClientHttp2Stream) {
+  // Without a high-water mark, the web stream would read ahead without a limit.
+  const bytes = Readable.toWeb(stream, { strategy: { highWaterMark: 1 } });
+  return createEnvelopeReadableStream(bytes as ReadableStream<Uint8Array>);
+}

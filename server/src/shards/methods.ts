@@ -1,0 +1,34 @@
+// Says which shard serves a method: shard 0 for what concerns the whole server, and otherwise the shard of the caller's
+// namespace. A new method belongs to the namespace unless it is listed here.
+import type { DescMethod } from "@bufbuild/protobuf";
+import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+
+const ofServer = new Set<DescMethod>([
+  ...AuthService.methods,
+  ...NamespaceService.methods,
+  ...AdminService.methods,
+  ClusterService.method.joinCluster,
+  ClusterService.method.removeNode,
+  ClusterService.method.transferLeadership,
+  WorkerService.method.getServerInfo,
+]);
+
+/** Reports whether shard 0 serves a method for the callers of all namespaces. */
+export function belongsToServer(method: DescMethod): boolean {
+  return ofServer.has(method);
+}
+
+/**
+ * Reports whether a call gives its namespace a shard if it has none yet. A single read does not, because a namespace
+ * without a shard is empty. A stream does, because it has to wait in the shard where things will happen.
+ */
+export function needsShard(method: DescMethod): boolean {
+  const isSingleRead =
+    method.methodKind === "unary" && method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
+  return !isSingleRead && !belongsToServer(method);
+}

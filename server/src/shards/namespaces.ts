@@ -1,0 +1,78 @@
+// Knows which shard has each namespace, and gives a new namespace its shard. Shard 0 records the assignment, and it never
+// changes, so a node that knows it can rely on it however far its replica of shard 0 lags behind.
+import { isRefusal, Verb } from "@corvo/protocol";
+import { internalCommand } from "@corvo/replica";
+import { type RpcError, refused } from "@corvo/transport";
+import { defaultNamespace, Principal } from "../auth/principal.js";
+import { toRpcError } from "../rpc/context.js";
+import type { FirstShardCopy } from "./first-shard.js";
+import type { Shards } from "./open.js";
+
+export class NamespaceShards {
+  private readonly known = new Map<string, number>([[defaultNamespace, 0]]);
+  /** Calls that use a new namespace at the same time share one command. */
+  private readonly placing = new Map<string, Promise<RpcError | undefined>>();
+
+  /** `firstCopy` is undefined unless there are several shards and this node can have others. */
+  constructor(
+    private readonly shards: Shards,
+    private readonly firstCopy: FirstShardCopy | undefined,
+  ) {}
+
+  /** Returns the shard of a namespace, or undefined if it has none yet as far as this node knows. */
+  shardOf(namespace: string): number | undefined {
+    if (this.shards.length === 1) return 0;
+    let shard = this.known.get(namespace);
+    if (shard !== undefined) return shard;
+    shard = this.shards[0].replica.engine.shardOfNamespace(namespace);
+    if (shard !== undefined) this.known.set(namespace, shard);
+    return shard;
+  }
+
+  /** Returns the shard that serves a caller. Shard 0 serves those without a credential, and namespaces without a shard. */
+  shardOfCaller(principal: unknown): number {
+    return principal instanceof Principal ? (this.shardOf(principal.namespace) ?? 0) : 0;
+  }
+
+  /** Returns the names of the namespaces of each shard, sorted. */
+  byShard(): string[][] {
+    const names = this.shards.map((): string[] => []);
+    for (const [name, shard] of this.shards[0].replica.engine.namespaceShards()) names[shard].push(name);
+    return names.map((some) => some.sort());
+  }
+
+  /** Waits until this node knows all keys and namespaces that were acknowledged before, unless shard 0 has no leader. */
+  async catchUp(isWanted?: () => boolean): Promise<void> {
+    await this.firstCopy?.catchUp(isWanted);
+  }
+
+  /** Gives a namespace a shard if it has none. Resolves when this node knows the shard, or with the reason why it does not. */
+  async place(namespace: string): Promise<RpcError | undefined> {
+    if (this.shardOf(namespace) !== undefined) return undefined;
+    let placed = this.placing.get(namespace);
+    if (placed === undefined) {
+      placed = this.assign(namespace).finally(() => this.placing.delete(namespace));
+      this.placing.set(namespace, placed);
+    }
+    return placed;
+  }
+
+  /** Passes on the result of an authentication, after the caller's namespace has got a shard. It rarely has to wait. */
+  withShard<T>(who: T | Promise<T>): T | Promise<T | RpcError> {
+    if (who instanceof Promise) return who.then((settled) => this.withShard(settled));
+    if (!(who instanceof Principal) || this.shardOf(who.namespace) !== undefined) return who;
+    return this.place(who.namespace).then((error) => error ?? who);
+  }
+
+  private async assign(namespace: string): Promise<RpcError | undefined> {
+    const outcome = await this.shards[0].relay.call({ ...internalCommand(Verb.PLACE_NAMESPACE), namespace });
+    if (isRefusal(outcome) && outcome.reason !== "OUTCOME_UNKNOWN") return toRpcError(outcome);
+    if (this.shardOf(namespace) === undefined) await this.catchUp();
+    return this.shardOf(namespace) === undefined ? noShardYet(namespace) : undefined;
+  }
+}
+
+/** The error for a call that was not executed because its namespace could not get a shard in time. */
+export function noShardYet(namespace: string): RpcError {
+  return refused("UNAVAILABLE", `The namespace "${namespace}" has no shard yet. Try again.`, { retryAfterMs: 100 });
+}
