@@ -40,7 +40,7 @@ async function levelsAt({ rest }: TestServer): Promise<string> {
 
 /** Adds and works off jobs until `end` is called, which rejects if any call has failed. */
 function load(servers: readonly TestServer[], namespace: string) {
-  const client = connect({ url: servers.map(({ url }) => url), namespace });
+  const client = connect({ url: servers.map(({ url }) => url), headers: { "x-corvo-namespace": namespace } });
   const events = new Events();
   const worker = new Worker(client, { signals: false, onEvent: (event) => events.onEvent(event as never) });
   worker.handle("work", () => ({}));
