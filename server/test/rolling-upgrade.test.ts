@@ -11,7 +11,7 @@ import { runningClock } from "./running-clock.js";
 /** Two programs. In the later one, pausing a queue stands for a verb that is new. */
 const former: Levels = { max: 1, neededBy: () => 1, waitMs: 0 };
 const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.PAUSE_QUEUE ? 2 : 1), waitMs: 0 };
-/** The first is in shard 0, and the second gets shard 1 with its first job. */
+/** One in each shard. */
 const namespaces = ["default", "acme"];
 /** Between two jobs of a namespace, because all nodes share this thread. */
 const paceMs = 100;
@@ -40,7 +40,7 @@ async function levelsAt({ rest }: TestServer): Promise<string> {
 
 /** Adds and works off jobs until `end` is called, which rejects if any call has failed. */
 function load(servers: readonly TestServer[], namespace: string) {
-  const client = connect({ url: servers.map(({ url }) => url), headers: { "x-corvo-namespace": namespace } });
+  const client = connect({ url: servers.map(({ url }) => url), namespace });
   const events = new Events();
   const worker = new Worker(client, { signals: false, onEvent: (event) => events.onEvent(event as never) });
   worker.handle("work", () => ({}));
@@ -90,6 +90,7 @@ test("three nodes get a later program one after the other, and no call of the SD
   const pausing = async (namespace: string): Promise<number> =>
     (await servers[0].rest.post("queues/idle/pause", {}, { "x-corvo-namespace": namespace })).status;
   await allSay("1: 1 1 1");
+  await servers[0].rest.post("namespaces", { name: "acme", shard: 1 });
   const loads = namespaces.map((namespace) => load(servers, namespace));
 
   await upgrade(1);

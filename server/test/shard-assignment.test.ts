@@ -13,6 +13,7 @@ beforeAll(async () => {
 });
 
 const create = (request: object) => server.rest.post("namespaces", request, admin);
+const mustExist = { "x-corvo-namespace-must-exist": "1" };
 const warningsAboutShards = (lines: string[]): string[] => lines.filter((line) => /^warn .*shard/i.test(line));
 
 test("a server whose only namespace is default warns that its other shards are unused", async () => {
@@ -31,6 +32,8 @@ test("reads, dry runs and calls without permission assign nothing", async () => 
   const operator = (await server.rest.post("auth/keys", { name: "k", role: "operator" }, admin)).json.api_key;
   const enqueueAs = async (key: string) => (await unknown.post("enqueue", { queue: "q" }, { "x-api-key": key })).status;
   expect([await enqueueAs("wrong"), await enqueueAs(operator)]).toEqual([401, 403]);
+  // The SDKs send this header, so that a misspelled name does not become a namespace.
+  expect((await unknown.post("enqueue", { queue: "q" }, mustExist)).status).toBe(404);
   expect(await placement(server)).toEqual({ default: 0 });
 });
 
@@ -38,6 +41,7 @@ test("each kind of first use assigns the shard with the fewest namespaces, and t
   await server.rest.post("auth/keys", { name: "k", namespace: "by-key" }, admin);
   expect((await create({ name: "created" })).json).toEqual({ name: "created", status: "created", shard: 2 });
   await within(server, "by-write").add("mail");
+  expect((await within(server, "by-write").get("queues", mustExist)).status).toBe(200);
   const stream = new Stream(server.rpc.worker, adminIn("by-stream"));
   expect((await stream.ask({ enqueues: [{ queue: "mail" }, { queue: "mail" }] })).enqueuedJobIds).toHaveLength(2);
   stream.end();
