@@ -22,6 +22,7 @@ test.each([
     metrics: { inProgress() {}, requestEnded() {} },
     open: { eventStreams: { enter: () => () => {} } },
     readTurns: { first: async () => {} },
+    namespaces: { withShard: (who: unknown) => who },
     guard,
     failed: (cause: unknown) => reported.push(cause),
   };

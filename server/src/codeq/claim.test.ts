@@ -25,6 +25,7 @@ async function advance(ms: number): Promise<void> {
   }
 }
 
+const stay = async () => undefined;
 const wish = { commands: [], leaseSeconds: 60, count: 1, waitMs: 60_000 };
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
 const method = { methodKind: "bidi_streaming" };
@@ -37,6 +38,7 @@ class Idle {
   readonly group = {
     clock,
     options: { codeq: { defaultLeaseSeconds: 60 } },
+    namespaces: { catchUp() {} },
     guard: { checkAgain: () => {} },
     codeqMemory: new CodeqMemory(() => ["worker"]),
     readTurns: { next: async () => {} },
@@ -105,7 +107,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
   const group = { ...server.group, codeq: { ofStream: async () => principal }, open: { waitingFetches: { enter } } };
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) };
-  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -120,7 +122,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
   const server = new Idle();
   const group = { ...server.group, codeq: { ofStream: async () => principal } };
   const out = { send: vi.fn(), end: vi.fn() };
-  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -160,7 +162,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   };
   const group = { ...server.group, codeq: { ofStream: async () => principal } };
   const out = { send() {}, end() {} };
-  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -178,7 +180,7 @@ function deafWorker(server = new Idle()) {
   });
   const open = async () => {
     const out = { send: vi.fn((_: Uint8Array) => unread).mockResolvedValueOnce(), end: vi.fn() };
-    const stream = handler.open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
+    const stream = handler({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
     await stream.message(bytesOf({ case: "hello", value: { token: "t" } }));
     return { stream, out };
   };

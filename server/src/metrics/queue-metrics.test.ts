@@ -44,13 +44,15 @@ test("workers are counted once for both series", async () => {
   const registry = new Registry();
   const workers = Array.from({ length: 50_000 }, (_, i) => ({ lastHeartbeatMs: 1_000_000 - i * 10 }) as WorkerRecord);
   let reads = 0;
-  workerMetrics(registry, {
-    logTimeMs: 1_000_000,
-    eachWorker() {
-      reads++;
-      return workers;
+  workerMetrics(registry, [
+    {
+      logTimeMs: 1_000_000,
+      eachWorker() {
+        reads++;
+        return workers;
+      },
     },
-  });
+  ]);
   const { text } = await scrape(registry);
   expect(text).toContain("corvo_workers_registered 50000\n");
   expect(text).toContain("corvo_workers_active 30001\n");
