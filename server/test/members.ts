@@ -3,7 +3,7 @@ import { TlsLinks } from "@corvo/raft";
 import { lockDirectory } from "@corvo/storage";
 import type { Cluster } from "../src/cluster/cluster.js";
 import { PeerHttp } from "../src/cluster/peer-http.js";
-import { openGroup } from "../src/group.js";
+import { openGroups } from "../src/group.js";
 import type { Log } from "../src/index.js";
 import { openShards } from "../src/shards/open.js";
 import { listen } from "../src/startup/listen.js";
@@ -95,17 +95,23 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
   const close: (() => unknown)[] = [await lockDirectory(options.dataDir)];
   const opened = await openShards({ options, log, core: compileCore(), onFatal });
   close.push(opened.close);
-  const group = await openGroup({ shards: opened.shards, options, log, restored: async () => {} });
-  close.push(() => group.close());
+  const { groups, close: closeGroups } = await openGroups({
+    shards: opened.shards,
+    options,
+    log,
+    restored: async () => {},
+  });
+  close.push(closeGroups);
+  const [group] = groups;
   await group.replica.whenServing();
   const links = new TlsLinks({ credentials: { keys: [key] } });
   const http = new PeerHttp(links, options.clock);
   const peers = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   close.push(() => peers.close());
   const cluster = new Belief(http, options.clock);
-  const observers = await observe(group);
+  const observers = await observe(groups);
   close.push(() => observers.close());
-  const listening = await listen({ ...group, cluster }, observers, new Restart(), undefined);
+  const listening = await listen([{ ...group, cluster }], observers, new Restart(), undefined);
   close.push(() => listening.close());
   const leave = async (): Promise<void> => {
     await peers.close();
@@ -118,7 +124,7 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
   const { port } = listening.address;
   const stepDown = (): void => {
     cluster.leads = false;
-    group.shards[0].replica.roleChanged(false);
+    group.replica.roleChanged(false);
   };
   return { stepDown, port, clientUrl: `http://127.0.0.1:${port}`, peerAddress: peers.address, cluster, lines, leave };
 }

@@ -65,9 +65,7 @@ it.each([
   const closing = vi.spyOn(Replica.prototype, "close").mockImplementation(function (this: Replica, refusal) {
     closing.mockRestore();
     if (what === "a node has joined")
-      vi.spyOn(begun.mock.calls[0][0].shards[0], "inGroup", "get").mockReturnValue({
-        facts: () => ({ hasPeers: true }),
-      } as never);
+      vi.spyOn(begun.mock.calls[0][0].shards[0], "membership", "get").mockReturnValue({ hasPeers: true } as never);
     else vi.spyOn(this.engine, "lastFence", "get").mockReturnValue(2 ** 53);
     return close.call(this, refusal);
   });
