@@ -11,22 +11,44 @@ test("cluster status says which node leads which shard, its load, and which shar
     leader_id,
     events_per_second: 40.2 * shard,
     live_jobs: 7,
+    namespaces: [["default"], [..."abcdefg"], ["acme", "shop"], []][shard],
   }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes, groups });
   const { out } = await corvo("cluster status");
   expect(out).toContain("shard 3 has no leader\n");
   expect(out).toMatch(/^a +- +yes +yes +0, 2 /m);
   expect(out).toMatch(/^b +- +yes +yes +1 /m);
-  expect(out).toMatch(/^SHARD +LEADER +EVENTS\/S +LIVE JOBS\n0 +a +0 +7\n1 +b +40 +7\n2 +a +80 +7\n3 +- +121 +7$/m);
+  expect(out).toMatch(
+    /^SHARD +LEADER +EVENTS\/S +LIVE JOBS +NAMESPACES\n0 +a +0 +7 +default\n1 +b +40 +7 +a, b, c, d, e and 2 more\n2 +a +80 +7 +acme, shop\n3 +- +121 +7 +-$/m,
+  );
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });
   expect((await corvo("cluster status")).out).not.toContain("SHARD");
 });
 
-test("queues says which shard has each queue, if there are several", async () => {
-  const { out } = await corvo("queues -o json");
-  expect((await corvo("queues")).out).not.toContain("SHARD");
-  server.on("GET /api/v1/queues", 200, [{ ...JSON.parse(out)[0], shard: 0 }]);
-  expect((await corvo("queues")).out).toMatch(/ SHARD\n.* 0\n$/);
+test("namespaces list shows each namespace's shard and leader, if there are several shards", async () => {
+  expect((await corvo("namespaces list")).out).not.toContain("SHARD");
+  const created_at = "1970-01-01T00:00:00Z";
+  server.on("GET /api/v1/namespaces", 200, [
+    { name: "acme", created_at, shard: 1 },
+    { name: "default", created_at, shard: 0, leader_id: "a" },
+  ]);
+  expect((await corvo("namespaces list")).out).toMatch(/^NAMESPACE +SHARD +LEADER .*\nacme +1 +- .*\ndefault +0 +a /);
+});
+
+test("an admin of several shards is told that an overview covers only the namespace default", async () => {
+  const showsNote = async (line: string): Promise<boolean> => {
+    const { out, err, code } = await corvo(line, { tty: true });
+    expect(code, err).toBe(0);
+    return /only (the queues of the )?namespace default/.test(out + err);
+  };
+  const lines = ["status", "queues", "top --once"];
+  for (const line of lines) expect(await showsNote(line), line).toBe(false);
+  const groups = ["default", "acme"].map((name, shard) => ({ shard, leader_id: "a", namespaces: [name] }));
+  server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes: [], groups });
+  for (const line of lines) {
+    expect(await showsNote(line), line).toBe(true);
+    expect(await showsNote(`${line} --namespace acme`), line).toBe(false);
+  }
 });
 
 test("cluster status says how long the syncs of each node take", async () => {

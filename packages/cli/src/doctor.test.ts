@@ -37,6 +37,21 @@ ok    room      50.0 GiB of 100.0 GiB are free at /data
   expect({ code, err }).toEqual({ code: 0, err: "" });
 });
 
+test("doctor says whether the namespaces use several shards, and which shard has no leader", async () => {
+  const finding = async (leader: string, first: string[], second: string[]) => {
+    const groups = [
+      { shard: 0, leader_id: "a", namespaces: first },
+      { shard: 1, leader_id: leader, namespaces: second },
+    ];
+    server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", groups });
+    return /^\w+ +shards .*\n.*/m.exec((await corvo("doctor")).out)?.[0];
+  };
+  expect(await finding("b", ["default"], [])).toMatch(/^warn .*only one namespace.*\n.*corvo namespaces create/);
+  expect(await finding("b", ["acme", "default"], [])).toMatch(/^warn .*all namespaces are in the same one/);
+  expect(await finding("b", ["default"], ["acme"])).toMatch(/^ok .*2 namespaces use 2 of the 2 shards/);
+  expect(await finding("", ["default"], ["acme"])).toMatch(/^fail .*no leader for shard 1/);
+});
+
 test("doctor and status go on with the next server, and name the node that is gone", async () => {
   const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
   expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });

@@ -19,8 +19,6 @@ export interface Queue {
   cancelled?: number;
   created_at?: string;
   oldest_pending_at?: string;
-  /** Only with several shards. */
-  shard?: number;
 }
 
 export async function listQueues(session: Session): Promise<Queue[]> {

@@ -37,7 +37,7 @@ export const clusterFlags: readonly ServerFlag[] = [
     min: 1,
     max: shardsMax,
     description:
-      "number of logs among which the queues are divided, the same on all nodes; it never changes for a data directory. Each has a port for the other nodes: that of --raft-bind, and those after it",
+      "number of Raft groups over which the namespaces are distributed. Each namespace is stored in one shard, so this helps only with several nodes and several namespaces. It must be the same on all nodes, and cannot change for a data directory. The shards use consecutive ports, starting at that of --raft-bind",
   },
   {
     name: "bootstrap",

@@ -89,6 +89,7 @@ export const budget: CommandGroup = {
       notes: [
         "Scopes: queue, tag (key:value), global (without target). At least one limit is required.",
         "Jobs held by a daily budget continue on the next UTC day, when the limit is raised, or when they are approved.",
+        "On a server with several shards, a budget cannot cover more than one namespace. An admin must name it for a tag or global budget, for example with --namespace default.",
       ],
       async run(session, [scope, given], flags) {
         const target = budgetTarget(scope, given);

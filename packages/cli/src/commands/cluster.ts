@@ -1,6 +1,7 @@
 import { type CommandGroup, type CommandSpec, text } from "../command.js";
 import { exitCodes, Failure, usageFailure } from "../failure.js";
 import type { Session } from "../session.js";
+import type { Shard, ShardedStatus } from "../shards.js";
 import { printTable } from "../table.js";
 import { durationFlagMs } from "../time.js";
 import { segment } from "../urls.js";
@@ -20,27 +21,18 @@ interface Node {
   engine_level_max?: number;
 }
 
-interface Shard {
-  shard: number;
-  leader_id: string;
-  /** Undefined: the server is Corvo v0.3. */
-  events_per_second?: number;
-  live_jobs?: number;
-}
-
-interface ClusterStatus {
+interface ClusterStatus extends ShardedStatus {
   status?: string;
   state: string;
   leader_id: string;
   term?: number;
   nodes: Node[];
   engine_level?: number;
-  /** Only with several shards. */
-  groups?: Shard[];
 }
 
 const path = "/api/v1/cluster/status";
 const pauseMs = 250;
+const namespacesShown = 5;
 
 const status: CommandSpec = {
   name: "status",
@@ -55,7 +47,8 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own, and busy shards move to different nodes: EVENTS/S is the load of about the last 10 s. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
+    "If the server has several shards, admins also see each shard's leader, its namespaces, and its events per second over about the last 10 s. The first line and ROLE then refer to shard 0.",
   ],
   async run(session, _, flags) {
     const wait = flags.wait === true;
@@ -99,7 +92,7 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
   const answering = voters.filter(({ reachable }) => reachable !== false).length;
   const spare = answering - Math.floor(voters.length / 2) - 1;
   session.line(
-    `${leader === "" ? session.colors.red("no leader") : `${leader} leads`}, ${answering} of ${voters.length} voters answer; ${spare > 0 ? `${spare} more can fail` : "none can fail"}`,
+    `${leader === "" ? session.colors.red("no leader") : `${leader} leads${groups.length > 0 ? " shard 0" : ""}`}, ${answering} of ${voters.length} voters answer; ${spare > 0 ? `${spare} more can fail` : "none can fail"}`,
   );
   if (spare < 0) session.line("Start the other nodes. If most of them are lost for good: corvo cluster recover --help");
   for (const { shard } of groups.filter(({ leader_id }) => leader_id === ""))
@@ -143,9 +136,16 @@ function printShards(session: Session, shards: readonly Shard[]): void {
     { title: "LEADER", value: ({ leader_id }: Shard) => leader_id || "-" },
     { title: "EVENTS/S", value: ({ events_per_second: load = 0 }: Shard) => Math.round(load), right: true },
     { title: "LIVE JOBS", value: ({ live_jobs: jobs = 0 }: Shard) => jobs, right: true },
+    { title: "NAMESPACES", value: ({ namespaces = [] }: Shard) => namespacesText(namespaces) },
   ];
   session.line("");
   printTable(session, columns, shards);
+}
+
+/** A shard can have thousands of namespaces. `corvo namespaces list` shows all of them. */
+function namespacesText(names: readonly string[]): string {
+  const more = names.length - namespacesShown;
+  return `${names.slice(0, namespacesShown).join(", ") || "-"}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 function levelLine(level: number, nodes: readonly Node[]): string {
@@ -205,6 +205,7 @@ const transfer: CommandSpec = {
   examples: ["corvo cluster transfer", "corvo cluster transfer node-2", "corvo cluster transfer -o json"],
   notes: [
     "Without a name, the node that is furthest ahead takes over. A leader that gets SIGTERM does this by itself.",
+    "With several shards, this moves the leader of shard 0. The cluster spreads the leaders of the other shards by itself.",
   ],
   async run(session, [name]) {
     const body = JSON.stringify({ node_id: name });

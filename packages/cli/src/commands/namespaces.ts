@@ -2,7 +2,9 @@ import { byteText } from "../byte-text.js";
 import { type CommandGroup, type CommandSpec, requestIdFlag, text } from "../command.js";
 import { usageFailure } from "../failure.js";
 import { printList, printOne } from "../listing.js";
+import type { Column } from "../table.js";
 import { segment } from "../urls.js";
+import { wholeNumber } from "./numbers.js";
 
 interface RateLimit {
   using_defaults?: boolean;
@@ -12,6 +14,21 @@ interface RateLimit {
   write_burst?: number;
 }
 
+interface Namespace {
+  name: string;
+  created_at: string;
+  rate_limit?: RateLimit;
+  memory_bytes?: number;
+  /** The shard and its leader are only present if the server has several shards. */
+  shard?: number;
+  leader_id?: string;
+}
+
+const shardColumns: Column<Namespace>[] = [
+  { title: "SHARD", value: (one) => String(one.shard ?? "-") },
+  { title: "LEADER", value: (one) => one.leader_id || "-" },
+];
+
 const listNamespaces: CommandSpec = {
   name: "list",
   group: "Access",
@@ -20,24 +37,23 @@ const listNamespaces: CommandSpec = {
   watch: true,
   list: true,
   examples: ["corvo namespaces list", "corvo namespaces list -o json", "corvo namespaces list -o name"],
+  notes: [
+    "If the server has several shards, SHARD is the shard that stores the namespace, and LEADER is the node that leads that shard.",
+  ],
   async run(session) {
-    printList<{ name: string; created_at: string; rate_limit?: RateLimit; memory_bytes?: number }>(
-      session,
-      await session.client.call("GET", "/api/v1/namespaces"),
-      {
-        name: (one) => one.name,
-        empty: "",
-        columns: [
-          { title: "NAMESPACE", value: (one) => one.name },
-          {
-            title: "CREATED",
-            value: (one) => (one.created_at.startsWith("1970") ? "-" : session.time(one.created_at)),
-          },
-          { title: "MEMORY", value: (one) => byteText(one.memory_bytes ?? 0), right: true },
-          { title: "LIMITS", value: (one) => limitsText(one.rate_limit) },
-        ],
-      },
-    );
+    const answer = await session.client.call("GET", "/api/v1/namespaces");
+    const isSharded = (JSON.parse(answer.text) as Namespace[]).some((one) => one.shard !== undefined);
+    printList<Namespace>(session, answer, {
+      name: (one) => one.name,
+      empty: "",
+      columns: [
+        { title: "NAMESPACE", value: (one) => one.name },
+        ...(isSharded ? shardColumns : []),
+        { title: "CREATED", value: (one) => (one.created_at.startsWith("1970") ? "-" : session.time(one.created_at)) },
+        { title: "MEMORY", value: (one) => byteText(one.memory_bytes ?? 0), right: true },
+        { title: "LIMITS", value: (one) => limitsText(one.rate_limit) },
+      ],
+    });
   },
 };
 
@@ -46,33 +62,54 @@ function limitsText(limits: RateLimit | undefined): string {
   return shown.map(([name, value]) => `${name}=${value}`).join(" ") || "-";
 }
 
-function namespaceVerb(name: string, method: string, summary: string, past: string): CommandSpec {
-  return {
-    name,
-    args: "<name>",
-    group: "Access",
-    summary,
-    client: true,
-    mutates: true,
-    examples: [
-      `corvo namespaces ${name} acme`,
-      `corvo namespaces ${name} acme -q`,
-      `corvo namespaces ${name} acme -o json`,
-    ],
-    flags: name === "create" ? [requestIdFlag] : [],
-    async run(session, [namespace], flags) {
-      const path = "/api/v1/namespaces";
-      const answer =
-        name === "create"
-          ? await session.client.call(method, path, {
-              body: JSON.stringify({ name: namespace }),
-              requestId: text(flags, "requestId"),
-            })
-          : await session.client.call(method, `${path}/${segment(namespace)}`);
-      session.wrote(answer, namespace, `Namespace ${namespace} ${past}`);
+const createNamespace: CommandSpec = {
+  name: "create",
+  args: "<name>",
+  group: "Access",
+  summary: "create a namespace",
+  client: true,
+  mutates: true,
+  examples: [
+    "corvo namespaces create acme",
+    "corvo namespaces create acme --shard 2",
+    "corvo namespaces create acme -o json",
+  ],
+  flags: [
+    {
+      flags: "--shard <number>",
+      description: "the shard that stores it, counted from 0 (default: the shard with the fewest namespaces)",
     },
-  };
-}
+    requestIdFlag,
+  ],
+  notes: [
+    "A namespace keeps its shard permanently, even if you delete it and create it again. It also gets a shard with its first key or job, so create it before you use it if you want to choose.",
+  ],
+  async run(session, [name], flags) {
+    const wanted = text(flags, "shard");
+    const shard = wanted === undefined ? undefined : wholeNumber("--shard", wanted, 0, 15);
+    const answer = await session.client.call("POST", "/api/v1/namespaces", {
+      body: JSON.stringify({ name, shard }),
+      requestId: text(flags, "requestId"),
+    });
+    const created = JSON.parse(answer.text) as { shard?: number };
+    const place = created.shard === undefined ? "" : ` in shard ${created.shard}`;
+    session.wrote(answer, name, `Namespace ${name} created${place}`);
+  },
+};
+
+const deleteNamespace: CommandSpec = {
+  name: "delete",
+  args: "<name>",
+  group: "Access",
+  summary: "delete a namespace and its limits; its keys and jobs stay",
+  client: true,
+  mutates: true,
+  examples: ["corvo namespaces delete acme", "corvo namespaces delete acme -q", "corvo namespaces delete acme -o json"],
+  async run(session, [name]) {
+    const answer = await session.client.call("DELETE", `/api/v1/namespaces/${segment(name)}`);
+    session.wrote(answer, name, `Namespace ${name} deleted`);
+  },
+};
 
 const limitNamespace: CommandSpec = {
   name: "limit",
@@ -119,10 +156,5 @@ export const namespacesGroup: CommandGroup = {
   aliases: ["namespace"],
   group: "Access",
   summary: "namespaces and their limits",
-  subcommands: [
-    listNamespaces,
-    namespaceVerb("create", "POST", "create a namespace", "created"),
-    namespaceVerb("delete", "DELETE", "delete a namespace and its limits; its keys and jobs stay", "deleted"),
-    limitNamespace,
-  ],
+  subcommands: [listNamespaces, createNamespace, deleteNamespace, limitNamespace],
 };

@@ -6,7 +6,7 @@ import { jobStates, knownWord } from "../words.js";
 import { cluster } from "./cluster.js";
 
 const dividing =
-  "a server keeps its number of shards for good; docs/operations.md lists what changes when one shard is divided";
+  "Each namespace is stored in one shard; corvo namespaces list shows in which. The number of shards cannot be changed again.";
 
 const backup: CommandSpec = {
   name: "backup",
@@ -110,7 +110,8 @@ const restore: CommandSpec = {
     },
     {
       flags: "--raft-shards <number>",
-      description: "with --data-dir: divide the data of one shard among several; start the server with the same number",
+      description:
+        "with --data-dir: distribute the namespaces of a backup with one shard over this many; start the server with the same number",
     },
     {
       flags: "--accept-inconsistent",

@@ -4,6 +4,7 @@ import { encodeObject } from "../json.js";
 import { printList } from "../listing.js";
 import { guardQueueName, listQueues, type Queue } from "../queues.js";
 import type { Session } from "../session.js";
+import { noteHiddenNamespaces } from "../shards.js";
 import type { Column } from "../table.js";
 import { durationFlagMs, shortDuration } from "../time.js";
 import { segment } from "../urls.js";
@@ -38,11 +39,13 @@ export const queues: CommandSpec = {
   watch: true,
   list: true,
   examples: ["corvo queues", "corvo queues -o json", "corvo queues -o name"],
-  notes: ["LIMITS shows the limits on active jobs and on fetches. OLDEST is the age of the next pending job."],
+  notes: [
+    "LIMITS shows the limits on active jobs and on fetches. OLDEST is the age of the next pending job.",
+    "An admin sees the queues of all namespaces. On a server with several shards, an admin sees one namespace at a time: choose it with --namespace.",
+  ],
   async run(session) {
     const answer = await session.client.call("GET", "/api/v1/queues");
     const found: Queue[] = JSON.parse(answer.text);
-    const shard: Column<Queue> = { title: "SHARD", value: (queue) => queue.shard ?? "", right: true };
     printList<Queue>(session, answer, {
       name: (queue) => queue.name,
       empty: "",
@@ -55,13 +58,22 @@ export const queues: CommandSpec = {
         { title: "CREATED", value: (queue) => session.time(queue.created_at), wide: true },
         { title: "LIMITS", value: limitsOf, spare: true },
         { title: "OLDEST", value: (queue) => session.time(queue.oldest_pending_at), spare: true },
-        ...(found.some((queue) => queue.shard !== undefined) ? [shard] : []),
       ],
     });
     if (session.output === "table" && !session.outputJson && found.length === 0)
       session.hint("there are no queues yet; the first job creates one: corvo enqueue hello '{}'");
+    if (session.output === "table" && session.io.stdoutIsTty) await noteIfSharded(session);
   },
 };
+
+/** This costs another request, so scripts go without it. A key that may not read the cluster status is not an admin's. */
+async function noteIfSharded(session: Session): Promise<void> {
+  try {
+    noteHiddenNamespaces(session, JSON.parse((await session.client.call("GET", "/api/v1/cluster/status")).text));
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+}
 
 function limitsOf(queue: Queue): string {
   const limits: string[] = [];

@@ -1,10 +1,11 @@
 import type { Client } from "../client.js";
 import type { CommandSpec } from "../command.js";
 import type { Queue } from "../queues.js";
+import { noteHiddenNamespaces, type ShardedStatus } from "../shards.js";
 import { printTable } from "../table.js";
 import { queueColumns } from "./queues.js";
 
-interface ClusterStatus {
+interface ClusterStatus extends ShardedStatus {
   mode?: string;
   status?: string;
   state?: string;
@@ -48,8 +49,9 @@ export const status: CommandSpec = {
       attention: JSON.stringify(attention),
     };
     const all = Object.entries(parts).map(([name, json]) => `"${name}":${json}`);
-    if (session.object(`{${all.join(",")}}`)) return;
     const node = JSON.parse(cluster.text) as ClusterStatus;
+    noteHiddenNamespaces(session, node);
+    if (session.object(`{${all.join(",")}}`)) return;
     if (session.output === "name") return session.lines((node.nodes ?? []).map((each) => each.id));
     const state = node.status ?? node.state?.toLowerCase() ?? "unknown";
     const c = session.colors;
@@ -57,6 +59,7 @@ export const status: CommandSpec = {
     const more = [
       node.node_id && `Node: ${node.node_id} (${node.state})`,
       node.leader_id && node.leader_id !== node.node_id && `Leader: ${node.leader_id}`,
+      node.groups?.length && `Shards: ${node.groups.length}`,
       node.term !== undefined && `Term: ${node.term}`,
       node.applied_index !== undefined && `Applied: ${node.applied_index}`,
       node.live_jobs !== undefined && `Live jobs: ${node.live_jobs}`,

@@ -20,6 +20,7 @@ export const top: CommandSpec = {
   notes: [
     "Only reads, unless you press x: pause, resume or retry, after a confirmation. In a production context, the number of jobs must be typed. Press ? for all keys.",
     "Rates are differences between two refreshes.",
+    "On a server with several shards, it shows one namespace at a time: choose it with --namespace.",
   ],
   async run(session, _args, flags) {
     const intervalMs = durationFlagMs("--interval", text(flags, "interval") ?? "2s");

@@ -1,5 +1,6 @@
 import { exitCodes, Failure } from "../failure.js";
 import type { Session } from "../session.js";
+import type { Shard, ShardedStatus } from "../shards.js";
 import { shortDuration } from "../time.js";
 import { type Finding, fail, ok, warn } from "./finding.js";
 
@@ -103,7 +104,7 @@ async function access(session: Session): Promise<Finding[]> {
   }
 }
 
-interface ClusterStatus {
+interface ClusterStatus extends ShardedStatus {
   status?: string;
   state?: string;
   leader_id?: string;
@@ -141,6 +142,7 @@ async function cluster(session: Session): Promise<Finding[]> {
   else if (health !== undefined && health !== "healthy")
     findings.push(warn("cluster", `the server is ${health}`, "try again in a moment"));
   else findings.push(ok("cluster", `healthy, ${leader} leads, ${live.toLocaleString("en-US")} live jobs`));
+  if (status.value.groups?.length) findings.push(shards(status.value.groups));
   if (unsafe)
     findings.push(
       warn(
@@ -150,6 +152,26 @@ async function cluster(session: Session): Promise<Finding[]> {
       ),
     );
   return findings;
+}
+
+/** Whether every shard has a leader, and whether the namespaces spread the load. */
+function shards(groups: readonly Shard[]): Finding {
+  const leaderless = groups.filter(({ leader_id }) => leader_id === "").map(({ shard }) => shard);
+  if (leaderless.length > 0)
+    return fail(
+      "shards",
+      `there is no leader for shard ${leaderless.join(", ")}, so the namespaces there accept no changes`,
+      "corvo cluster status; check that the nodes reach each other on the peer port of every shard",
+    );
+  const counts = groups.map(({ namespaces = [] }) => namespaces.length).filter((count) => count > 0);
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  if (counts.length > 1) return ok("shards", `${total} namespaces use ${counts.length} of the ${groups.length} shards`);
+  const cause = total > 1 ? "all namespaces are in the same one" : "only one namespace";
+  return warn(
+    "shards",
+    `the server has ${groups.length} shards but ${cause}, so one shard does all the work`,
+    "give each application a namespace of its own (corvo namespaces create NAME), or run a server with one shard",
+  );
 }
 
 /** Average duration of a log sync, for which every write waits. */

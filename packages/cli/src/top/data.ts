@@ -1,6 +1,7 @@
 import { ServerRefusal } from "../failure.js";
 import { listQueues, type Queue } from "../queues.js";
 import type { Session } from "../session.js";
+import { hiddenNamespaces } from "../shards.js";
 
 export interface QueueRow extends Queue {
   /** Jobs per second since the last refresh. Undefined for the first one. */
@@ -24,6 +25,8 @@ export interface Picture {
   /** Duration of the refresh. */
   tookMs: number;
   node: { mode?: string; status?: string; node_id?: string; leader_id?: string; nodes?: unknown[] };
+  /** Namespaces that are left out because the server has several shards. Undefined if there are none. */
+  hiddenNamespaces?: readonly string[];
   queues: readonly QueueRow[];
   workers: readonly WorkerRow[];
   /** Today's costs and the limit of the budget for everything, if the server returns them. */
@@ -55,10 +58,13 @@ export class Watcher {
     );
     const seconds = this.before ? Math.max(0.001, (takenMs - this.before.takenMs) / 1000) : undefined;
     const old = new Map(this.before?.queues.map((queue) => [queue.name, queue]));
+    const status = JSON.parse(node.text);
+    const hidden = hiddenNamespaces(this.session, status);
     const picture: Picture = {
       takenMs,
       tookMs: takenMs - startedMs,
-      node: JSON.parse(node.text),
+      node: status,
+      hiddenNamespaces: hidden.length > 0 ? hidden : undefined,
       queues: queues.map((queue) => rated(queue, old.get(queue.name), seconds, live)),
       workers: live,
       spentUsd: usage && (JSON.parse(usage.text) as { totals?: { cost_usd?: number } }).totals?.cost_usd,

@@ -63,6 +63,7 @@ function head(picture: Picture, display: Display): string {
   const parts = [
     c.bold("corvo top"),
     display.context ?? display.server,
+    picture.hiddenNamespaces && c.yellow("only namespace default"),
     `${display.ascii ? "*" : "●"} ${state === "healthy" ? c.green(state) : c.yellow(state)}`,
     node.leader_id ? `leader ${node.leader_id}` : undefined,
     known ? `in ${sum((queue) => queue.inPerSecond)}/s  out ${sum((queue) => queue.outPerSecond)}/s` : undefined,
