@@ -6,8 +6,9 @@
 #   COMBINED=true JOBS=100000 ./scripts/bench-modes.sh
 #
 # STORES       log stores (default: segments level; bolt, badger and pebble mean segments)
-# SHARDS       numbers of shards (default: 1). A queue is in one shard, so all runs then get as many workers, each with a
-#              queue of its own, as the highest number. Each result is compared with that of the first number
+# SHARDS       numbers of shards (default: 1). The load uses one namespace in each shard, and each result is compared with
+#              that of the first number. On one node this shows what shards cost. For what they gain on three nodes,
+#              run: npm run bench -- --only "three shards"
 # PRESET       single-node, failure or cluster: settings of corvo bench; cluster measures three nodes
 # JOBS, CONCURRENCY, WORKERS, PROTOCOL, COMBINED, WORKER_QUEUES: as the flags of corvo bench
 # DURABLE, DATA_BASE: see scripts/server.sh
@@ -18,7 +19,6 @@ set -euo pipefail
 
 read -ra numbers <<<"${SHARDS:-1}"
 most=$(printf '%s\n' "${numbers[@]}" | sort -n | tail -1)
-[ "$most" -eq 1 ] || : "${WORKERS:=$most}" "${WORKER_QUEUES:=true}"
 [ "$most" -eq 1 ] || [ "${PRESET:-}" != cluster ] || { echo "error: PRESET=cluster measures only one shard" >&2; exit 2; }
 
 flags=()

@@ -10,6 +10,7 @@ Usage: npm run bench -- [flags]
 
 Examples:
   npm run bench -- --only "cycle at c=1" --runs 1       one row, under a minute
+  npm run bench -- --only "three shards"                what shards gain on three nodes, about 3 minutes (only Linux)
   npm run bench -- --save before.json                   all rows, kept
   npm run bench -- --compare before.json                all rows, and the change against it
 
@@ -20,6 +21,7 @@ Examples:
   --compare FILE    print the change against a saved report
   --publish FILE    write a saved report into docs/performance.md; measures nothing
   --against DIR     compare with another checkout, built, by turns: processor time of the server's main thread for a job (only Linux)
+  --nodes N         with --against: 1 or 3. With 3, each checkout runs as a cluster, and its leader is measured (default: 1)
   --directory DIR   where servers keep their data, on the disk that is to be measured (default: ${join(tmpdir(), "corvo-bench")})
   --json            print the report as JSON
   -h, --help        this text
@@ -38,6 +40,7 @@ const options = {
   compare: text(""),
   publish: text(""),
   against: text(""),
+  nodes: text("1"),
   directory: text(join(tmpdir(), "corvo-bench")),
   json: { type: "boolean", default: false },
 };
@@ -48,6 +51,8 @@ main(
     // Short turns are affected least by other work on the machine.
     const isShort = values.against && /^0\.\d*[1-9]$/.test(values.seconds);
     const seconds = isShort ? Number(values.seconds) : whole("seconds", values.seconds);
+    const nodes = whole("nodes", values.nodes);
+    if (nodes !== 1 && (nodes !== 3 || !values.against)) throw new Error("--nodes must be 1, or 3 with --against");
     await ensureBuilt();
     const { runTable, renderTable, compareCpu, renderCpuRow, compareTables, readReport, saveReport, updateDocument } =
       await import("@corvo/bench");
@@ -61,7 +66,8 @@ main(
     if (values.against) {
       const { directory, only } = values;
       const before = join(values.against, launcher);
-      const rows = await compareCpu({ before, after: join(root, launcher), directory, runs, seconds, only, say });
+      const after = join(root, launcher);
+      const rows = await compareCpu({ before, after, nodes, directory, runs, seconds, only, say });
       for (const row of rows) process.stdout.write(`${renderCpuRow(row)}\n`);
       if (rows.some((row) => row.errors > 0)) throw new Error("some operations failed");
       return;

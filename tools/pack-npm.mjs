@@ -121,7 +121,8 @@ async function cli(copy, stage) {
       platform: "node",
       format: "esm",
       target: "node24",
-      external: ["classic-level", "better-sqlite3", "@corvo/server/bundle"],
+      // Only `npm run bench`, in a checkout, loads the SDK.
+      external: ["classic-level", "better-sqlite3", "@corvo/server/bundle", "@corvo/sdk"],
       banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
       logLevel: "warning",
     });

@@ -95,8 +95,8 @@ export const usageBench: readonly GuideSection[] = [
         async (reader, text) => {
           const said = await reader.type(text);
           expect(said).toMatch(/from 1 to 4 shards.*^enqueue +\| ops\/sec +\|[^\n]* %$/ms);
-          const report = reports(reader).find((name) => name.endsWith("modes-badger-s4.json"));
-          expect(readFileSync(join(reader.folder, "bench-results", report!), "utf8")).toMatch(/"worker_queues": ?true/);
+          expect(said).toContain("the namespaces bench-0 to bench-3, one in each shard");
+          expect(reports(reader)).toContainEqual(expect.stringMatching(/modes-badger-s4\.json$/));
         },
       ),
       benchLine(

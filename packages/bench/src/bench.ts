@@ -4,6 +4,7 @@ import { type Measured, payloadOf, type StreamLoad, streamLoad, type Target } fr
 import { restBatchLoad } from "./rest-load.js";
 import { fetchText, type RuntimeFacts, runtimeFacts } from "./server-process.js";
 import { commit, saveReport } from "./table.js";
+import { atLeader, namespacePerShard } from "./targets.js";
 
 /** Settings of `corvo bench`, with the names and defaults of spec/cli.md §8.1. */
 export interface BenchOptions {
@@ -86,25 +87,28 @@ export async function bench(options: BenchOptions): Promise<BenchReport> {
     throw new Error(`cannot reach ${target.url}: ${cause.message}`);
   });
   if (health.status !== 200) throw new Error(`${target.url}/healthz answered ${health.status}`);
+  const status = await clusterStatus(target);
   const report: BenchReport = {
     timestamp: new Date().toISOString(),
     commit: commit(),
     machine: machine(),
     config: config(options),
-    ...(await serverFacts(target)),
+    ...(status && { server: serverFacts(status) }),
   };
   if (options.preset !== "") report.preset = options.preset;
   options.say(
     `server ${target.url}  jobs ${options.jobs}  concurrency ${options.concurrency}  workers ${options.workers}  payload ${payloadOf(options.payloadBytes).length} B`,
   );
+  const namespaces = await namespacesToLoad(target, status, options);
   for (const protocol of options.protocol === "matrix" ? (["rpc", "http"] as const) : ([options.protocol] as const)) {
     const rates: number[] = [];
     const tails: number[] = [];
     for (let repeat = 0; repeat < options.repeats; repeat++) {
       if (repeat > 0 && options.repeatPauseMs > 0)
         await new Promise((resolve) => setTimeout(resolve, options.repeatPauseMs));
-      await clear(target, options);
-      const last = await once(target, options, protocol, report);
+      const targets = await Promise.all(namespaces.map(atLeader));
+      for (const one of targets) await clear(one, options);
+      const last = await once(targets, options, protocol, report);
       rates.push(last.ops_per_sec);
       tails.push(last.p99_us);
     }
@@ -119,8 +123,25 @@ export async function bench(options: BenchOptions): Promise<BenchReport> {
   return report;
 }
 
-async function once(
+/** Only admins get the list of shards, and only they can create namespaces and choose among them. */
+async function namespacesToLoad(
   target: Target,
+  status: ClusterStatus | undefined,
+  { say }: BenchOptions,
+): Promise<Target[]> {
+  const shards = status?.shards ?? 1;
+  if (shards <= 1) return [target];
+  if (!status?.groups?.length) {
+    say(`Only one of the ${shards} shards gets load: that of your key's namespace. An admin's key loads all of them.`);
+    return [target];
+  }
+  say(`The load is divided among the namespaces bench-0 to bench-${shards - 1}, one in each shard.`);
+  return await namespacePerShard(target, shards);
+}
+
+/** The figures about the server's process are those of the first target's node. */
+async function once(
+  targets: readonly Target[],
   options: BenchOptions,
   protocol: "rpc" | "http",
   report: BenchReport,
@@ -149,8 +170,9 @@ async function once(
     count: "ack",
     workDurationMs: options.workDurationMs,
   };
+  const [target] = targets;
   const runLoad = (of: StreamLoad): Promise<Measured> =>
-    protocol === "rpc" ? perQueue(target, of, options) : restBatchLoad(target, of);
+    divided(protocol === "rpc" ? streamLoad : restBatchLoad, targets, queues(options), of);
   if (options.combined) {
     report.combined = await phase(target, options, `${protocol} combined`, async () => {
       const [, worked] = await Promise.all([
@@ -166,16 +188,24 @@ async function once(
   return report.lifecycle;
 }
 
-/** Uses one queue for all workers, or one per worker (`--worker-queues`). */
-async function perQueue(target: Target, load: StreamLoad, options: BenchOptions): Promise<Measured> {
-  if (!options.workerQueues || options.workers <= 1) return streamLoad(target, load);
-  const shares = queues(options).map((queue, i, all) => ({
-    ...load,
-    queue,
-    streams: Math.max(1, Math.floor(load.streams / all.length)),
-    jobs: share(load.jobs, i, all.length),
-  }));
-  const results = await Promise.all(shares.map((one) => streamLoad(target, one)));
+/** Divides the jobs and streams of a load evenly among the queues of all targets, and adds up the results. */
+async function divided(
+  run: (target: Target, load: StreamLoad) => Promise<Measured>,
+  targets: readonly Target[],
+  queues: readonly string[],
+  load: StreamLoad,
+): Promise<Measured> {
+  const parts = queues.flatMap((queue) => targets.map((target) => ({ queue, target })));
+  const results = await Promise.all(
+    parts.map(({ queue, target }, i) =>
+      run(target, {
+        ...load,
+        queue,
+        streams: Math.max(1, share(load.streams, i, parts.length)),
+        jobs: share(load.jobs, i, parts.length),
+      }),
+    ),
+  );
   const sum = results[0];
   for (const other of results.slice(1)) {
     sum.completed += other.completed;
@@ -188,10 +218,11 @@ async function perQueue(target: Target, load: StreamLoad, options: BenchOptions)
   return sum;
 }
 
-function share(jobs: number, i: number, of: number): number {
-  return Math.floor(jobs / of) + (i < jobs % of ? 1 : 0);
+function share(total: number, i: number, of: number): number {
+  return Math.floor(total / of) + (i < total % of ? 1 : 0);
 }
 
+/** One queue for all workers, or one for each worker (`--worker-queues`). */
 function queues(options: BenchOptions): string[] {
   return options.workerQueues && options.workers > 1
     ? Array.from({ length: options.workers }, (_, i) => `${options.queue}.w${i}`)
@@ -264,29 +295,28 @@ function summarise(m: Measured, before: RuntimeFacts | undefined, after: Runtime
   return report;
 }
 
-async function serverFacts(target: Target): Promise<Pick<BenchReport, "server">> {
-  try {
-    const body = JSON.parse((await fetchText(`${target.url}/api/v1/cluster/status`, target.headers)).body) as Record<
-      string,
-      unknown
-    > & {
-      groups?: Record<string, unknown>[];
-    };
-    const group = body.groups?.[0] ?? body;
-    const nodes = group.nodes ?? body.nodes;
-    const store = group.raft_store ?? body.raft_store;
-    return {
-      server: {
-        mode: String(body.mode),
-        nodes: Array.isArray(nodes) ? nodes.length : 1,
-        ...(typeof body.shards === "number" ? { shards: body.shards } : {}),
-        ...(typeof store === "string" ? { raft_store: store } : {}),
-        durable: (group.raft_nosync ?? body.raft_nosync) !== true,
-      },
-    };
-  } catch {
-    return {}; // optional by spec/cli.md §8.2
-  }
+/** The part of the cluster status that Corvo v0.3 reports for each shard, and this version for the whole server. */
+interface GroupStatus {
+  nodes?: unknown[];
+  raft_store?: string;
+  raft_nosync?: boolean;
+}
+
+interface ClusterStatus extends GroupStatus {
+  mode?: string;
+  shards?: number;
+  groups?: GroupStatus[];
+}
+
+/** Returns undefined if there is no status, for example because the key may not read it. */
+async function clusterStatus({ url, headers }: Target): Promise<ClusterStatus | undefined> {
+  const response = await fetchText(`${url}/api/v1/cluster/status`, headers);
+  return response.status === 200 ? (JSON.parse(response.body) as ClusterStatus) : undefined;
+}
+
+function serverFacts(status: ClusterStatus): BenchReport["server"] {
+  const { mode, nodes, shards, raft_store, raft_nosync } = { ...status, ...status.groups?.[0] };
+  return { mode: String(mode), nodes: nodes?.length ?? 1, shards, raft_store, durable: raft_nosync !== true };
 }
 
 function config(o: BenchOptions): Record<string, unknown> {

@@ -1,5 +1,6 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { leaderOf, startCluster, stopAll } from "./cluster.js";
 import type { Measured } from "./loads.js";
 import { ServerProcess } from "./server-process.js";
 import { Readers } from "./subscribers.js";
@@ -9,6 +10,8 @@ export interface CpuOptions {
   /** Paths of the launchers `corvo.mjs` of two checkouts. */
   before: string;
   after: string;
+  /** With three nodes, each checkout runs as a cluster, and its leader is measured. */
+  nodes: 1 | 3;
   /** Directory for data directories. */
   directory: string;
   /** Number of pairs; the medians count. */
@@ -54,6 +57,7 @@ const loads: readonly Load[] = [
   { name: "same, 50 event subscribers", subscribers: 50, run: (bed, server) => bed.stream(server, {}) },
 ];
 
+const flags = ["--read-view=false"];
 const pendingJobs = 200_000;
 /** Processes of one version differ by several percent for as long as they run, so new ones start after this many pairs. */
 const pairsPerProcess = 7;
@@ -78,24 +82,42 @@ async function compareAll(options: CpuOptions, home: string): Promise<CpuRow[]> 
   const bed = new TestBed({ ...options, corvo: options.after }, notMeasured);
   const wanted = ({ name }: { name: string }): boolean =>
     options.only.split("|").some((part) => name.toLowerCase().includes(part.toLowerCase()));
-  const start: Start = (corvo, name) => ServerProcess.start(corvo, join(home, name), ["--read-view=false"]);
-  const rows = await compareLoads(bed, options, start, loads.filter(wanted));
-  if (wanted({ name: restartName }) || wanted({ name: memoryName }))
+  const start: Start = (corvo, name) => ServerProcess.start(corvo, join(home, name), flags);
+  const rows = await compareLoads(bed, options, home, loads.filter(wanted));
+  if (options.nodes === 1 && (wanted({ name: restartName }) || wanted({ name: memoryName })))
     rows.push(...(await compareSize(bed, options, start)).filter(wanted));
   return rows;
 }
 
+/** The server that is measured, with a function that stops it and its followers. */
+interface Side {
+  server: ServerProcess;
+  stop: () => Promise<void>;
+}
+
+async function startSide(corvo: string, home: string, nodes: 1 | 3): Promise<Side> {
+  if (nodes === 1) {
+    const server = await ServerProcess.start(corvo, home, flags);
+    return { server, stop: () => server.stop() };
+  }
+  const members = await startCluster(corvo, home, flags);
+  return { server: (await leaderOf(members)).process, stop: () => stopAll(members) };
+}
+
 async function compareLoads(
   bed: TestBed,
-  { before, after, runs, say }: CpuOptions,
-  start: Start,
+  { before, after, nodes, runs, say }: CpuOptions,
+  home: string,
   chosen: readonly Load[],
 ): Promise<CpuRow[]> {
   const rows = chosen.map(({ name }): CpuRow => ({ name, unit: "µs", pairs: [], errors: 0 }));
   for (let done = 0; done < runs && rows.length > 0; done += pairsPerProcess) {
     const count = Math.min(pairsPerProcess, runs - done);
-    const servers = [await start(before, `before-${done}`), await start(after, `after-${done}`)] as const;
+    const sides: Side[] = [];
     try {
+      sides.push(await startSide(before, join(home, `before-${done}`), nodes));
+      sides.push(await startSide(after, join(home, `after-${done}`), nodes));
+      const servers = [sides[0].server, sides[1].server] as const;
       await Promise.all(servers.map((server) => warm(bed, server)));
       for (const [at, load] of chosen.entries()) {
         const { pairs, errors } = await compareLoad(bed, servers, load, done, count);
@@ -103,7 +125,7 @@ async function compareLoads(
         rows[at].errors += errors;
       }
     } finally {
-      for (const server of servers) await server.stop();
+      for (const side of sides) await side.stop();
     }
     const changes = rows.map(({ pairs }) => percent(changeOf(pairs.slice(done))));
     say(`pairs ${done + 1} to ${done + count} of ${runs}: ${changes.join(", ")}`);
@@ -149,9 +171,9 @@ async function compareLoad(
     for (const side of run % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const)) {
       const server = servers[side];
       const readers = load.subscribers && (await Readers.start(server.url, [`${load.subscribers} `]));
-      const beforeMs = cpuMs(server.pid, "main");
+      const beforeMs = server.cpuMs("main");
       const measured = await load.run(bed, server);
-      us[side] = ((cpuMs(server.pid, "main") - beforeMs) * 1000) / measured.completed;
+      us[side] = ((server.cpuMs("main") - beforeMs) * 1000) / measured.completed;
       errors += measured.errors;
       if (readers) await readers.stop(server);
     }
@@ -186,7 +208,7 @@ async function compareSize(bed: TestBed, { before, after, runs }: CpuOptions, st
     const ms: Pair = [0, 0];
     for (const side of [0, 1] as const) {
       const server = await start(corvos[side], `restart-${side}`);
-      ms[side] = cpuMs(server.pid, "all");
+      ms[side] = server.cpuMs("all");
       await server.stop("SIGKILL");
     }
     starts.push(ms);
@@ -206,16 +228,4 @@ const notMeasured = {
 
 function residentBytes(pid: number): number {
   return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) * 1024;
-}
-
-/** Linux counts processor time in hundredths of a second. */
-const tickMs = 10;
-
-/** Processor time of a process or of its main thread: user and system. */
-function cpuMs(pid: number, threads: "main" | "all"): number {
-  // In nanoseconds, so that short turns can be compared.
-  if (threads === "main") return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e6;
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * tickMs;
 }

@@ -1,30 +1,21 @@
 import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { completeCluster, joined, leaderOf, type Node, nodeFlags, patienceMs, until, voting } from "./cluster.js";
 import { medianInterval } from "./compare-rates.js";
-import { freePort } from "./free-port.js";
 import { Latencies } from "./histogram.js";
 import type { Measured } from "./loads.js";
 import { Probe } from "./probe.js";
-import { fetchText, ServerProcess } from "./server-process.js";
-import { type Group, median, type Result, rate, round, type TestBed, wait } from "./test-bed.js";
+import { ServerProcess } from "./server-process.js";
+import { type Group, median, type Result, rate, round, type TestBed } from "./test-bed.js";
 
 const jobsMax = 1_000_000;
 const kills = 30;
-/** A node that is too slow for this has failed. */
-const patienceMs = 120_000;
 const cyclePairs = 7;
 /** Both sides get as many jobs to compile their code. */
 const warmJobs = 1_000_000;
 /** Load while a member joins: 5,000 full cycles a second. */
 const joinFramesPerSecond = 80;
-
-interface Node {
-  home: string;
-  /** Its name and the address for the other nodes. */
-  flags: readonly string[];
-  process: ServerProcess;
-}
 
 interface Nodes {
   /** A server without a cluster, for ratios. */
@@ -33,22 +24,14 @@ interface Nodes {
   members: Node[];
 }
 
-interface Status {
-  node_id: string;
-  state: string;
-  nodes: { id: string; voter: boolean; reachable: boolean }[];
-}
-
 /** Three nodes on this machine, beside one node in the same run. `common`: flags of all four. */
 async function threeAndOne(bed: TestBed, common: readonly string[]): Promise<Omit<Group<Nodes>, "rows">> {
-  const flags = [...(await flagsOf("node-1")), ...common];
+  const flags = [...(await nodeFlags("node-1")), ...common];
   return {
     flags,
     prepare: async (first, home) => {
-      const members: Node[] = [{ home: join(home, "data"), flags, process: first }];
-      for (const name of ["node-2", "node-3"])
-        members.push(await joined(bed, first.url, [...(await flagsOf(name)), ...common], join(home, name)));
-      await voting(members);
+      const node = { home: join(home, "data"), flags, process: first };
+      const members = await completeCluster(bed.options.corvo, node, home, common);
       const alone = await ServerProcess.start(bed.options.corvo, join(home, "alone"), common);
       for (const server of [alone, first]) await bed.stream(server, { jobs: warmJobs, ms: patienceMs });
       return { alone, members };
@@ -165,7 +148,7 @@ async function joinAgain(bed: TestBed, { members }: Nodes): Promise<Result> {
   const startMs = performance.now();
   let tookMs: number | undefined;
   const joining = (async () => {
-    Object.assign(lost, await joined(bed, leader.process.url, lost.flags, lost.home));
+    Object.assign(lost, await joined(bed.options.corvo, leader.process.url, lost.flags, lost.home));
     await voting(members);
   })().finally(() => {
     tookMs = performance.now() - startMs;
@@ -181,47 +164,4 @@ async function joinAgain(bed: TestBed, { members }: Nodes): Promise<Result> {
     errors: rates.reduce((sum, one) => sum + one.errors, errors),
     note: `meanwhile ${median(rates.map(({ value }) => value))} jobs/s, p99 ${slowestMs} ms in the worst second`,
   };
-}
-
-async function joined(bed: TestBed, url: string, flags: readonly string[], home: string): Promise<Node> {
-  const all = [...flags, "--bootstrap=false", "--join", url];
-  return { home, flags, process: await ServerProcess.start(bed.options.corvo, home, all) };
-}
-
-async function flagsOf(name: string): Promise<string[]> {
-  return ["--node-id", name, "--raft-bind", `127.0.0.1:${await freePort()}`];
-}
-
-function leaderOf(members: readonly Node[]): Promise<Node> {
-  return until(async () => {
-    for (const node of members) if ((await statusOf(node))?.state === "Leader") return node;
-    return undefined;
-  });
-}
-
-/** Resolves when the leader reaches all members and each of them votes. */
-function voting(members: readonly Node[]): Promise<unknown> {
-  return until(async () => {
-    const nodes = (await statusOf(await leaderOf(members)))?.nodes ?? [];
-    return nodes.length === members.length && nodes.every(({ voter, reachable }) => voter && reachable);
-  });
-}
-
-async function statusOf({ process }: Node): Promise<Status | undefined> {
-  const { status, body } = await fetchText(`${process.url}/api/v1/cluster/status`).catch(() => ({
-    status: 0,
-    body: "",
-  }));
-  return status === 200 ? (JSON.parse(body) as Status) : undefined;
-}
-
-/** Asks until there is an answer. Rejects after two minutes. */
-async function until<T>(ask: () => Promise<T | undefined | false>): Promise<T> {
-  const endMs = performance.now() + patienceMs;
-  while (performance.now() < endMs) {
-    const answer = await ask().catch(() => undefined);
-    if (answer) return answer;
-    await wait(2);
-  }
-  throw new Error(`the cluster did not get ready within ${patienceMs / 1000} s`);
 }

@@ -30,6 +30,9 @@ Examples:
   --with FILE                for --compare: another saved report; nothing is measured
   -o, --output json          print the report as JSON on stdout, figures on stderr
 
+In a cluster, the load goes to the leader, whichever node you name. If the server has several shards and you are an
+admin, the load is divided among the namespaces bench-0, bench-1 and so on, one in each shard. They remain afterwards.
+
 The whole table with this machine's ceilings beside it: npm run bench (in a checkout).
 `;
 

@@ -1,9 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { get } from "node:http";
 import { createInterface } from "node:readline";
 
 /** Maximum time from the start of a server to its first response. Replaying a full log takes some seconds. */
 const readyMsMax = 120_000;
+/** Linux counts the CPU time of a process in hundredths of a second. */
+const tickMs = 10;
 
 /** A server process for one row of the table, on a free port with its own directory. The caller stops it. */
 export class ServerProcess {
@@ -45,6 +48,15 @@ export class ServerProcess {
 
   get pid(): number {
     return this.child.pid ?? 0;
+  }
+
+  /** Returns the CPU time, user and system, that the main thread or the whole process has used. Works only on Linux. */
+  cpuMs(threads: "main" | "all"): number {
+    // This file counts nanoseconds, so even short turns can be compared.
+    if (threads === "main") return Number.parseInt(readFileSync(`/proc/${this.pid}/schedstat`, "utf8"), 10) / 1e6;
+    const stat = readFileSync(`/proc/${this.pid}/stat`, "utf8");
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    return (Number(fields[11]) + Number(fields[12])) * tickMs;
   }
 
   /** Waits until the server uses less than 5 % of a core, for a minute at most. After a load, it goes on indexing for seconds. */

@@ -10,6 +10,7 @@ import { scrapeGroup } from "./rows-of-metrics.js";
 import { rateRows } from "./rows-of-rates.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
 import { type ProgramName, type Programs, sdkGroup, sdkRows } from "./rows-of-sdks.js";
+import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
@@ -61,6 +62,7 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     scrapeGroup(bed),
     await clusterCycleGroup(bed),
     await clusterGroup(bed),
+    await shardGroup(bed),
   ] as Group<unknown>[];
 }
 
