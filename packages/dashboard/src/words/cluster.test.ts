@@ -1,14 +1,20 @@
+import { create } from "@bufbuild/protobuf";
+import { GetClusterStatusResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { expect, test } from "vitest";
-import { shardFacts } from "./cluster.js";
+import { clusterAnswer, namespaceList } from "./cluster.js";
 
-test("which node leads each shard, and its load", () => {
-  const of = (...leaders: string[]) =>
-    shardFacts({
-      groups: leaders.map((leaderId, shard) => ({ shard, leaderId, eventsPerSecond: 840.2 * shard })) as never,
-    });
-  expect(of()).toEqual([]);
-  expect(of("b", "")).toEqual([
-    ["Shard 0", "b leads, 0 events/s"],
-    ["Shard 1", "no leader, 840 events/s"],
-  ]);
+test("a long list of namespaces is shortened", () => {
+  expect(namespaceList([])).toBe("none yet");
+  expect(namespaceList(["acme", "default"])).toBe("acme, default");
+  expect(namespaceList([..."abcdefghij"])).toBe("a, b, c, d, e, f, g, h and 2 more");
+});
+
+test("a shard without a leader is named, although shard 0 has one", () => {
+  const answer = (...leaders: string[]) => {
+    const groups = leaders.map((leaderId, shard) => ({ shard, leaderId }));
+    return clusterAnswer(create(GetClusterStatusResponseSchema, { leaderId: leaders[0], groups })).first;
+  };
+  expect(answer("a", "a")).toBe("One node serves.");
+  expect(answer("a", "")).toBe("There is no leader for shard 1.");
+  expect(answer("", "")).toBe("There is no leader.");
 });

@@ -1,20 +1,28 @@
 import type { GetClusterStatusResponse } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { rate } from "./numbers.js";
 
-/** `Shard 1` and `node-2 leads, 840 events/s` for each shard. None if there is only one. */
-export function shardFacts({ groups }: Pick<GetClusterStatusResponse, "groups">): [string, string][] {
-  return groups.map(({ shard, leaderId, eventsPerSecond }) => [
-    `Shard ${shard}`,
-    `${leaderId === "" ? "no leader" : `${leaderId} leads`}, ${rate(eventsPerSecond)} events/s`,
-  ]);
+const namespacesShown = 8;
+
+/** Lists a shard's namespaces, of which there can be thousands. */
+export function namespaceList(names: readonly string[]): string {
+  const more = names.length - namespacesShown;
+  return `${names.slice(0, namespacesShown).join(", ") || "none yet"}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** Is the cluster fine, and can it lose a node? */
-export function clusterAnswer({ status, nodes, leaderId }: GetClusterStatusResponse): { first: string; more: string } {
+export function clusterAnswer({ status, nodes, leaderId, groups }: GetClusterStatusResponse): {
+  first: string;
+  more: string;
+} {
   const voters = nodes.filter((node) => node.voter);
   const heard = voters.filter((node) => node.reachable || node.self);
   const silent = nodes.filter((node) => !node.reachable && !node.self).map(({ id }) => id);
   const spare = heard.length - (Math.floor(voters.length / 2) + 1);
+  const leaderless = groups.filter((shard) => shard.leaderId === "").map(({ shard }) => shard);
+  if (leaderId !== "" && leaderless.length > 0)
+    return {
+      first: `There is no leader for shard ${leaderless.join(", ")}.`,
+      more: "The namespaces there accept no changes until a leader is elected.",
+    };
   if (status === "no_leader" || leaderId === "")
     return { first: "There is no leader.", more: "You can read. Changes are refused until the election ends." };
   if (status === "read_only")

@@ -7,19 +7,21 @@ import { serverAdmin, useSession } from "../../api/session.js";
 import { ActionButton } from "../../components/button.js";
 import { Age } from "../../components/data.js";
 import { DestroyDialog, Dialog } from "../../components/dialog.js";
-import { TextField } from "../../components/form.js";
+import { Select, TextField } from "../../components/form.js";
 import { Menu } from "../../components/menu.js";
 import { PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
 import { bytes } from "../../words/numbers.js";
-import { corvo } from "../../words/shell.js";
+import { corvo, flag } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { AccessTabs } from "./tabs.js";
 
 const { listNamespaces, createNamespace, deleteNamespace } = NamespaceService.method;
-const add = (name: string) => call(createNamespace, { name }, corvo("namespaces", "create", name || "NAME"));
+const add = (name: string, shard: number | undefined) =>
+  call(createNamespace, { name, shard }, corvo("namespaces", "create", name || "NAME", ...flag("shard", shard)));
 const remove = (name: string) => call(deleteNamespace, { name }, corvo("namespaces", "delete", name));
 const nameRule = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
@@ -29,6 +31,7 @@ export default function NamespacesPage() {
   const [doomed, setDoomed] = useState<string>();
   const { who } = useSession();
   const act = useAct();
+  const isSharded = namespaces.data?.namespaces.some(({ shard }) => shard !== undefined);
   return (
     <>
       <PageHead
@@ -45,10 +48,12 @@ export default function NamespacesPage() {
         {({ namespaces: rows }) => (
           <DataTable
             label="Namespaces"
-            layout="t-namespaces"
+            layout={isSharded ? "t-namespaces-in-shards" : "t-namespaces"}
             rows={rows}
             idOf={({ name }) => name}
             columns={[
+              nameColumn,
+              ...(isSharded ? shardColumns : []),
               ...columns,
               {
                 title: "Actions",
@@ -107,8 +112,14 @@ export default function NamespacesPage() {
   );
 }
 
+const nameColumn: Column<Namespace> = { title: "Namespace", phone: 1, cell: ({ name }) => <b>{name}</b> };
+
+const shardColumns: Column<Namespace>[] = [
+  { title: "Shard", cell: ({ shard }) => shard ?? "–" },
+  { title: "Leader", cell: ({ leaderId }) => leaderId || "none" },
+];
+
 const columns: Column<Namespace>[] = [
-  { title: "Namespace", phone: 1, cell: ({ name }) => <b>{name}</b> },
   { title: "Memory", phone: 3, number: true, cell: ({ memoryBytes }) => bytes(memoryBytes) },
   {
     title: "Created",
@@ -123,17 +134,27 @@ const columns: Column<Namespace>[] = [
 function CreateDialog({ onClose }: { onClose(): void }) {
   const act = useAct();
   const [name, setName] = useState("");
+  const [shard, setShard] = useState("");
+  const shards = useWatched("cluster")?.groups ?? [];
+  const choices = [
+    { value: "", label: "The one with the fewest namespaces" },
+    ...shards.map((one) => ({ value: String(one.shard), label: `Shard ${one.shard}` })),
+  ];
+  const create = add(name, shard === "" ? undefined : Number(shard));
   const fault = name === "" || nameRule.test(name) ? undefined : "Lower-case letters, digits and dashes";
   return (
     <Dialog
       title="Create namespace"
       action="Create"
       blocked={name === "" ? "Type a name first" : fault}
-      call={add(name)}
-      onAct={() => act(add(name), { done: `${name} is created` })}
+      call={create}
+      onAct={() => act(create, { done: `${name} is created` })}
       onClose={onClose}
     >
       <TextField label="Name" value={name} onText={setName} fault={fault} />
+      {shards.length > 0 && (
+        <Select label="Shard, which cannot be changed later" value={shard} choices={choices} onChoose={setShard} />
+      )}
     </Dialog>
   );
 }

@@ -1,4 +1,9 @@
-import { type ClusterNode, ClusterService, type GetClusterStatusResponse } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import {
+  type ClusterNode,
+  ClusterService,
+  type GetClusterStatusResponse,
+  type ShardStatus,
+} from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
@@ -13,7 +18,7 @@ import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
-import { clusterAnswer, shardFacts } from "../../words/cluster.js";
+import { clusterAnswer, namespaceList } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
@@ -54,10 +59,19 @@ export default function ClusterPage() {
           <Numbers cluster={cluster} />
           <Lanes cluster={cluster} />
           <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
+          {cluster.groups.length > 0 && (
+            <DataTable
+              label="Shards"
+              layout="t-shards"
+              columns={shardColumns}
+              rows={cluster.groups}
+              idOf={({ shard }) => String(shard)}
+            />
+          )}
           <Facts cluster={cluster} />
         </>
       )}
-      {asks && cluster && <TransferDialog nodes={cluster.nodes} onClose={() => setAsks(false)} />}
+      {asks && cluster && <TransferDialog cluster={cluster} onClose={() => setAsks(false)} />}
     </>
   );
 }
@@ -74,7 +88,7 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
     <section className="band stats" aria-label="Now">
       <Stat title="Voters" value={exact(heard)} unit={`of ${Math.max(1, voters.length)}`} note="can be reached" />
       <Stat
-        title="Leader"
+        title={cluster.shards > 1 ? "Leader of shard 0" : "Leader"}
         value={leaderId || "none"}
         note={`${since === undefined ? "" : `for ${age(Math.max(1000, now - since))}, `}term ${exact(term)}`}
       />
@@ -177,6 +191,25 @@ const columns: Column<ClusterNode>[] = [
   },
 ];
 
+const shardColumns: Column<ShardStatus>[] = [
+  { title: "Shard", phone: 1, className: "name", cell: ({ shard }) => `Shard ${shard}` },
+  {
+    title: "Leader",
+    phone: 3,
+    cell: ({ leaderId }) => leaderId || <StateMark state="dead" icon="offline" word="no leader" />,
+  },
+  {
+    title: "Namespaces",
+    phone: 2,
+    cell: ({ namespaces }) => (
+      <span className={namespaces.length === 0 ? "zero" : undefined}>{namespaceList(namespaces)}</span>
+    ),
+  },
+  { title: "Events/s", number: true, cell: ({ eventsPerSecond }) => rate(eventsPerSecond) },
+  { title: "Live jobs", number: true, cell: ({ liveJobs }) => amount(liveJobs) },
+  { title: "Log index", number: true, cell: ({ appliedIndex }) => exact(BigInt(appliedIndex || 0)) },
+];
+
 /** A node without others sends no reports, but the stream names its version. */
 function Version({ node: { version, self } }: { node: ClusterNode }) {
   const own = useWatched("serverVersion");
@@ -214,7 +247,6 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   const now = useNow();
   const { snapshot, leaderChanges, sqliteMirror: view } = cluster;
   const rows = [
-    ...shardFacts(cluster),
     ["Live jobs", amount(cluster.liveJobs)],
     ["Memory", bytes(cluster.stateBytes)],
     [
@@ -281,9 +313,9 @@ function Role({ node: { role, voter, self, reachable } }: { node: ClusterNode })
   return `${name}${voter ? "" : ", does not vote yet"}${self ? ", you read here" : ""}`;
 }
 
-function TransferDialog({ nodes, onClose }: { nodes: readonly ClusterNode[]; onClose(): void }) {
+function TransferDialog({ cluster, onClose }: { cluster: GetClusterStatusResponse; onClose(): void }) {
   const act = useAct();
-  const others = nodes.filter((node) => node.voter && node.role !== "Leader");
+  const others = cluster.nodes.filter((node) => node.voter && node.role !== "Leader");
   const [nodeId, setNodeId] = useState("");
   const transfer = call(transferLeadership, { nodeId }, corvo("cluster", "transfer", nodeId));
   return (
@@ -295,6 +327,7 @@ function TransferDialog({ nodes, onClose }: { nodes: readonly ClusterNode[]; onC
       onClose={onClose}
     >
       <p>Writes wait for a moment. Nothing is lost.</p>
+      {cluster.shards > 1 && <p>This moves the leader of shard 0. The cluster spreads the other leaders by itself.</p>}
       <label className="labelled">
         To
         <span className="field">

@@ -3,12 +3,11 @@ import { useState } from "react";
 import { useAdd } from "../../api/add.js";
 import { call } from "../../api/call.js";
 import { useEdit } from "../../api/edit.js";
-import { useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
 import { typedName } from "../../words/typed.js";
-import { budgetExists, namespaceToName, readBudget } from "./owner.js";
+import { budgetExists, namespaceToName, readBudget, useBudgetOwner } from "./owner.js";
 
 const scopes = [
   { value: "queue", label: "A queue" },
@@ -38,10 +37,10 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
   const [perJob, setPerJob] = useState(budget?.perJobUsd?.toString() ?? "");
   const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
-  const session = useSession();
-  const namespace = namespaceToName(budget, session);
+  const own = useBudgetOwner();
+  const namespace = namespaceToName(budget, own);
   const meant = scope === "global" ? "*" : typedName(target, budget?.target);
-  const { add, isTaken } = useAdd(`${scope} ${meant}`, () => budgetExists(scope, meant, session));
+  const { add, isTaken } = useAdd(`${scope} ${meant}`, () => budgetExists(scope, meant, own));
   const takenFault = isTaken ? "This has a budget already. Edit it in the list" : undefined;
   const dailyUsd = dollars(daily);
   const perJobUsd = dollars(perJob);
@@ -61,6 +60,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
       : corvo(
           ...["budget", "set", scope, scope !== "global" && (meant || "NAME")],
           ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
+          ...flag("n", own.namespaceFlag),
         ),
   );
   return (

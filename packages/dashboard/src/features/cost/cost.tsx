@@ -25,16 +25,16 @@ import { amount, duration, money } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { BudgetDialog } from "./budget-dialog.js";
-import { namespaceToName } from "./owner.js";
+import { namespaceToName, useBudgetOwner } from "./owner.js";
 
 const { listBudgets, getUsageSummary, setBudget, deleteBudget } = BudgetService.method;
 
 /** The command line cannot name the owner of a budget. */
-const removeIn = (namespace: string, { scope, target }: Budget) =>
+const removeIn = (namespace: string, { scope, target }: Budget, namespaceFlag: string | undefined) =>
   call(
     deleteBudget,
     { scope, target, namespace },
-    namespace !== "" ? "" : corvo("budget", "delete", scope, scope !== "global" && target),
+    namespace !== "" ? "" : corvo("budget", "delete", scope, scope !== "global" && target, ...flag("n", namespaceFlag)),
   );
 
 const periods = [
@@ -189,7 +189,8 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
   const now = useNow();
   const [doomed, setDoomed] = useState<Budget>();
   const session = useSession();
-  const remove = (budget: Budget) => removeIn(namespaceToName(budget, session), budget);
+  const own = useBudgetOwner();
+  const remove = (budget: Budget) => removeIn(namespaceToName(budget, own), budget, own.namespaceFlag);
   if (budgets.length === 0)
     return (
       <Empty title="No budget yet" command="corvo budget set queue agents.research --daily 10">
@@ -197,7 +198,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       </Empty>
     );
   const columns: Column<Budget>[] = [
-    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, session.owner)}</b> },
+    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, own.owner)}</b> },
     {
       title: "A day",
       phone: 3,
@@ -231,7 +232,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
         <Menu
           kind="quiet"
           icon="more"
-          label={`More for ${budgetName(budget, session.owner)}`}
+          label={`More for ${budgetName(budget, own.owner)}`}
           items={[
             {
               label: "Edit",
@@ -257,7 +258,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       <DataTable label="Budgets" layout="t-budgets" columns={columns} rows={budgets} idOf={({ id }) => id} />
       {doomed && (
         <Dialog
-          title={`Delete the budget of ${budgetName(doomed, session.owner)}`}
+          title={`Delete the budget of ${budgetName(doomed, own.owner)}`}
           action="Delete budget"
           danger
           onClose={() => setDoomed(undefined)}
