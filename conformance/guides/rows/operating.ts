@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { documented } from "../../test/cluster/nodes.js";
 import { firstNode, join, joinLine, startNode, untilVoters } from "../cluster.js";
 import { type Reader, type Served, until } from "../reader.js";
-import { type Check, type GuideSection, line, ours } from "../row.js";
+import { type Check, type GuideSection, line, noted, ours } from "../row.js";
 
 const operating = "operating.md";
 const hasMetric =
@@ -24,6 +24,16 @@ async function completeCluster(reader: Reader, first: Served, [, ...others]: str
 
 const password = "a-password-of-the-guides";
 const admin = { "x-api-key": password };
+
+const inAcme = { ...admin, "x-corvo-namespace": "acme" };
+
+/** Returns a server with two shards, where the namespace `acme` is in the second one. */
+const shardedServer = (reader: Reader): Promise<Served> =>
+  reader.share("sharded", async () => {
+    const server = await reader.serve(`corvo server --raft-shards 2 --admin-password ${password}`);
+    expect((await server.rest.post("namespaces", { name: "acme" }, admin)).json.shard).toBe(1);
+    return server;
+  });
 
 export const operatingLines: readonly GuideSection[] = [
   {
@@ -120,6 +130,60 @@ export const operatingLines: readonly GuideSection[] = [
       line("Raft apply latency", "a metric", hasMetric("corvo_raft_apply_time_seconds_count")),
       line("disk usage", "a metric", hasMetric("corvo_disk_free_bytes")),
       line("CPU usage", "a metric", hasMetric("process_cpu_seconds_total")),
+    ],
+  },
+  {
+    guide: operating,
+    title: "Scaling",
+    lines: [
+      ours(
+        "a namespace is stored in one shard, so load spreads only across namespaces, and throughput grows only with several nodes. A server with only one namespace warns at start and in `corvo doctor`",
+        "adding shards improves throughput and latency under load",
+        "how to scale",
+        async (reader) => {
+          const { rest, lines } = await shardedServer(reader);
+          expect(lines.join("\n")).toMatch(/WARN.*shards.*namespace/i);
+          for (const queue of ["a", "b", "c"]) await rest.post("enqueue", { queue }, inAcme);
+          await rest.post("enqueue", { queue: "a" }, admin);
+          expect((await rest.get("cluster/status", admin)).json.groups).toMatchObject([
+            { namespaces: ["default"], live_jobs: 1 },
+            { namespaces: ["acme"], live_jobs: 3 },
+          ]);
+        },
+      ),
+      ours(
+        "with several shards, an admin sees one namespace at a time. Links and moves across namespaces, and a budget for the whole server, are rejected as `UNSUPPORTED`",
+        "sharding",
+        "a way to scale that leaves the API as it is",
+        async (reader) => {
+          const { rest } = await shardedServer(reader);
+          await rest.post("enqueue", { queue: "mail" }, inAcme);
+          const id = (await rest.post("enqueue", { queue: "own" }, admin)).json.job_id;
+          expect((await rest.get("queues", admin)).text).not.toContain("mail");
+          expect((await rest.post(`jobs/${id}/move`, { queue: "acme::mail" }, admin)).json.code).toBe("UNSUPPORTED");
+          const budget = { scope: "global", target: "*", daily_usd: 1 };
+          expect((await rest.post("budgets", budget, admin)).json.code).toBe("UNSUPPORTED");
+          const inDefault = { ...admin, "x-corvo-namespace": "default" };
+          expect((await rest.post("budgets", budget, inDefault)).status).toBe(200);
+        },
+      ),
+      ...noted(
+        "checked on one node",
+        ours(
+          "shard 0 stores the keys, so a revocation can take up to 5 s to reach the leaders of the other shards",
+          "increase shards",
+          "a way to add capacity that leaves access control as it is",
+          async (reader) => {
+            const { rest } = await shardedServer(reader);
+            const key = { name: "old", role: "operator", namespace: "acme" };
+            const asKey = { "x-api-key": (await rest.post("auth/keys", key, admin)).json.api_key };
+            expect((await rest.get("queues", asKey)).status).toBe(200);
+            const [{ key_hash }] = (await rest.get("auth/keys", admin)).json;
+            await rest.call("DELETE", "auth/keys", { key_hash }, admin);
+            expect((await rest.get("queues", asKey)).status).toBe(401);
+          },
+        ),
+      ),
     ],
   },
   {

@@ -3,7 +3,7 @@ import { Stream } from "../../../server/test/lifecycle-stream.js";
 import { asRealProcess } from "../../corvo-command.js";
 import { firstNode, join, startNode, untilMember } from "../cluster.js";
 import { type Reader, type Served, until } from "../reader.js";
-import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line, ours } from "../row.js";
 
 /** A node that does not run. */
 const nobody = { node_id: "nobody", addr: "127.0.0.1:1" };
@@ -188,7 +188,12 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "--idle-fetch-sleep 10ms --fetch-poll-interval 10ms --stream-max-fps 0 --apply-multi-mode indexed",
         "--snapshot-threshold 1000000",
       ].map((flags) => line(flags, "what the runbook says to change", accepted)),
-      line("--raft-shards 2", "spreads writes; the data of one shard are divided by a backup", accepted),
+      ours(
+        "writes spread only across namespaces, and an existing server gets more shards by restoring its backup",
+        "--raft-shards 2",
+        "spreads writes",
+        accepted,
+      ),
       line("SHARD_COUNT_MISMATCH", "refuses a node with another number of shards", async (reader) => {
         const { rest, url } = await firstNode(reader);
         const { status, json } = await rest.post("cluster/join", { ...nobody, shard_count: 9 });
