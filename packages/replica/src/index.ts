@@ -23,7 +23,6 @@ export {
   outcomeUnknown,
   overloaded,
   type Reply,
-  unreadableJob,
 } from "./commands.js";
 export { copiedContent } from "./copied-snapshots.js";
 export { type Calendar, CronScheduler } from "./cron-scheduler.js";
@@ -33,7 +32,7 @@ export { type Levels, programLevels } from "./level.js";
 export type { FetchReply } from "./long-polls.js";
 export { type OpenedReplica, type OpenReplicaOptions, openReplica } from "./open.js";
 export { Replica } from "./replica.js";
-export type { ReplicaCounters, ReplicaOptions } from "./replica-options.js";
+export type { ReplicaOptions } from "./replica-options.js";
 export { Snapshotter, type SnapshotterOptions } from "./snapshotter.js";
 export type { OfferedSnapshot, SnapshotTransfer } from "./transfer.js";
 export { VirtualClock } from "./virtual-clock.js";
