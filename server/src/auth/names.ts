@@ -59,5 +59,7 @@ export function eventViewOf(principal: Principal | undefined): EventView | undef
     key: JSON.stringify([principal.namespace, identity.queueScope]),
     sees: (queue) => (queue === "" ? !strict : mayKnowQueue(principal, queue)),
     shown: (queue) => ownName(principal, queue),
+    // With one shard, this admin would get the events of `acme::mail`. An empty result would hide the difference.
+    checkName: principal.ownsServerSettings ? (queue) => fullName(principal, queue) : undefined,
   };
 }

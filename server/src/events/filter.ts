@@ -12,19 +12,20 @@ export interface EventQuery {
 /** Of each list. An open stream keeps its filter in memory. */
 const namesMax = 1000;
 
-/** Throws if a list is too long. */
-export function checkQuery<Query extends EventQuery>(query: Query): Query {
+/** Throws if a list is too long, or has a queue that the caller must not name. */
+export function checkQuery<Query extends EventQuery>(query: Query, view: EventView | undefined): Query {
   const lists = { queues: query.queues, job_ids: query.jobIds, types: query.types };
   for (const [field, { length }] of Object.entries(lists))
     if (length > namesMax) throw refused("TOO_LARGE", `${field} has more than ${namesMax} names`, { field });
+  if (view?.checkName !== undefined) query.queues.forEach(view.checkName);
   return query;
 }
 
 /** The same for lists whose elements can have several names, separated by commas. */
-export function splitQuery({ queues, jobIds, types }: EventQuery): EventQuery {
+export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventView | undefined): EventQuery {
   const split = (given: readonly string[]): string[] => given.join(",").split(",", namesMax + 1);
   const names = (parts: readonly string[]): string[] => parts.map((text) => text.trim()).filter((text) => text !== "");
-  const parts = checkQuery({ queues: split(queues), jobIds: split(jobIds), types: split(types) });
+  const parts = checkQuery({ queues: split(queues), jobIds: split(jobIds), types: split(types) }, view);
   return { queues: names(parts.queues), jobIds: names(parts.jobIds), types: names(parts.types) };
 }
 
@@ -36,6 +37,8 @@ export interface EventView {
   readonly key: string;
   sees(queue: string): boolean;
   shown(queue: string): string;
+  /** Throws if a filter must not name this queue. */
+  readonly checkName?: (queue: string) => void;
 }
 
 /** A filter that is prepared for checking thousands of events. */

@@ -24,7 +24,7 @@ export function serveEvents(
   const mark = url.indexOf("?");
   const query = new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1));
   const given = { queues: query.getAll("queues"), jobIds: query.getAll("job_ids"), types: query.getAll("types") };
-  const filter = new EventFilter(splitQuery(given), view);
+  const filter = new EventFilter(splitQuery(given, view), view);
   const header = req.headers["last-event-id"];
   // A reconnecting browser sends its last position in this header. The query contains only the initial one.
   const after =

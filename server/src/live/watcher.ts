@@ -57,7 +57,7 @@ export class Watcher {
     readonly request: WatchRequest,
   ) {
     const { jobIds, events, newJobs, afterIndex } = request;
-    if (events !== undefined) checkQuery(events);
+    if (events !== undefined) checkQuery(events, eventViewOf(principalOf(call)));
     this.jobs = new WatchedJobs(group, changes, jobIds);
     this.events = events && new EventTail(group.replica.engine.events, events, Number(afterIndex));
     this.newJobs = newJobs && new NewJobs(group, newJobs);

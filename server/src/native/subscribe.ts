@@ -22,7 +22,8 @@ export function subscribeHandler(group: Group): ServerStreamHandler {
     handle(call, request, out) {
       if (request.length > filterBytesMax)
         throw refused("TOO_LARGE", `the filter is longer than ${filterBytesMax} bytes`);
-      const wish = checkQuery(decode(SubscribeRequestSchema, request));
+      const view = eventViewOf(principalOf(call));
+      const wish = checkQuery(decode(SubscribeRequestSchema, request), view);
       const after =
         wish.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(wish.lastEventId);
       setLogIndex(call, group.replica.engine.appliedIndex);
@@ -38,7 +39,7 @@ export function subscribeHandler(group: Group): ServerStreamHandler {
           });
         };
         const subscription = group.events.subscribe(
-          new EventFilter(wish, eventViewOf(principalOf(call))),
+          new EventFilter(wish, view),
           after === 0 && wish.fromNow ? undefined : after,
           {
             form: "rpc",

@@ -32,7 +32,7 @@ function listEvents(
 ): MessageInitShape<typeof ListEventsResponseSchema> {
   const principal = principalOf(call);
   const view = eventViewOf(principal);
-  const query = splitQuery(request);
+  const query = splitQuery(request, view);
   const filter = new EventFilter(query, view);
   const reader = JSON.stringify([principal?.namespace, principal?.identity.keyHash, query]);
   const log = replica.engine.events;
