@@ -55,6 +55,8 @@ test("each kind of first use assigns the shard with the fewest namespaces, and t
     "by-stream": 0,
     acme: 1,
   });
+  const listed = (await server.rest.get("namespaces", admin)).json;
+  expect(listed).toContainEqual(expect.objectContaining({ name: "by-key", shard: 1, leader_id: expect.any(String) }));
   expect(await shardsOf(server)).toMatchObject([
     { namespaces: ["by-stream", "default"], live_jobs: 2 },
     { namespaces: ["acme", "by-key"], live_jobs: 0 },
@@ -80,7 +82,6 @@ test("a namespace that is in use can be created only in the shard that it has", 
     expect(json).toMatchObject({ field: "shard", error: expect.stringContaining("shard 3") });
   }
   expect((await create({ name: "by-write", shard: 3 })).json).toMatchObject({ status: "created", shard: 3 });
-  expect((await create({ name: "by-key" })).json).toMatchObject({ status: "created", shard: 1 });
   expect((await create({ name: "default", shard: 1 })).status).toBeGreaterThanOrEqual(400);
   expect(await placement(server)).toMatchObject({ default: 0, "by-key": 1, "by-write": 3 });
 });

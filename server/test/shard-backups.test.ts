@@ -109,7 +109,7 @@ describe("a server with four shards", () => {
     const root = source.rest.with(admin);
     const exported = (await root.get("admin/backup?namespace=beta")).json;
     expect(exported).toMatchObject({ namespace: "beta", jobs: [{ queue: "two" }, { id: added[1].finished }] });
-    expect((await source.rest.get("admin/backup", added[1].key)).json.jobs).toEqual(exported.jobs);
+    expect((await within(source, "beta").get("admin/backup")).json.jobs).toEqual(exported.jobs);
 
     // The namespace of an import comes from the query, the header or the file, and it may be new.
     const path = "admin/restore?state=pending";
@@ -134,28 +134,29 @@ test("a backup of one shard is divided among four, and each namespace keeps ever
   const receiver = await new Receiver().start();
   onTestFinished(() => receiver.stop());
   const source = await start(oneShard);
-  const { jobs } = await fillEverything(within(source, "shop"));
+  const { jobs } = await fillEverything(within(source, "acme"));
   const added = await addTenants(source);
   await source.rest.post("webhooks", { url: receiver.url, enabled: true, events: ["cancelled"] }, admin);
-  const readShop = async (server: TestServer) => {
+  const readAcme = async (server: TestServer) => {
     await server.idle();
-    const { namespaces: _withShards, ...all } = await readEverything(within(server, "shop"), jobs);
+    const { namespaces: _withShards, ...all } = await readEverything(within(server, "acme"), jobs);
     return all;
   };
-  const before = await readShop(source);
+  const before = await readAcme(source);
   const [file, dir] = [asFile(await backupOf(source)), temporaryDirectory()];
   await source.stop();
 
   await restoreDirectory(file, dir, { shards: 4 });
   const divided = await start(fourShards, dir);
-  expect((await shardsOf(divided)).map(({ namespaces }) => namespaces.length).sort()).toEqual([1, 1, 1, 2]);
-  expect((await placement(divided)).shop).not.toBe(0);
-  expect(await readShop(divided)).toEqual(before);
+  expect((await shardsOf(divided)).map(({ namespaces }) => namespaces.length)).toEqual([1, 1, 1, 1]);
+
+  expect(await readAcme(divided)).toEqual(before);
   await expectTenants(divided, added);
   // A dependency, a batch with its callback and a chain go on, and so does the webhook of the whole server.
-  const shop = within(divided, "shop");
-  for (const queue of ["family", "family", "batched", "after", "second"]) await complete(shop, queue);
-  await shop.post(`jobs/${jobs.held}/cancel`);
+  const acme = within(divided, "acme");
+  await acme.post("workers/w1/resume");
+  for (const queue of ["family", "family", "batched", "after", "second"]) await complete(acme, queue);
+  await acme.post(`jobs/${jobs.held}/cancel`);
   await divided.idle();
-  expect(receiver.received.map(({ json }) => json.event.queue)).toEqual(["shop::work"]);
+  expect(receiver.received.map(({ json }) => json.event.queue)).toEqual(["acme::work"]);
 });

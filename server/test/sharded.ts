@@ -17,9 +17,9 @@ export const adminIn = (namespace: string): Record<string, string> => ({ ...admi
 export const within = ({ rest }: TestServer, namespace: string): Rest => rest.with(adminIn(namespace));
 
 /** Returns the shard of each namespace, by its name. */
-export async function placement({ rest }: TestServer): Promise<Record<string, number>> {
-  const namespaces: { name: string; shard: number }[] = (await rest.get("namespaces", admin)).json;
-  return Object.fromEntries(namespaces.map(({ name, shard }) => [name, shard]));
+export async function placement(server: TestServer): Promise<Record<string, number>> {
+  const shards = await shardsOf(server);
+  return Object.fromEntries(shards.flatMap(({ namespaces }, shard) => namespaces.map((name) => [name, shard])));
 }
 
 export interface ShardStatus {

@@ -6,7 +6,7 @@ import { sleep } from "@corvo/protocol";
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { admin, as } from "./auth-server.js";
-import { CodeqClient, testTokens } from "./codeq-server.js";
+import { CodeqClient, staticToken } from "./codeq-server.js";
 import { Reader } from "./event-reader.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
@@ -19,6 +19,13 @@ import { withoutSearch } from "./small-files.js";
 const names = ["a", "b", "c"];
 /** The namespace of each shard. */
 const namespaces = ["default", "acme", "beta", "gamma"];
+/** codeQ's producers have tokens from the settings. Its workers have none, so they use keys. */
+const env = {
+  PRODUCER_AUTH_PROVIDER: "multi",
+  PRODUCER_AUTH_CONFIG: JSON.stringify({
+    providers: namespaces.map((tid) => staticToken(`producer-of-${tid}`, tid === "default" ? {} : { raw: { tid } })),
+  }),
+};
 const clock = runningClock(2);
 const partitions = new Partitions();
 
@@ -26,7 +33,7 @@ const places: { flags: Record<string, string>; dir: string; peerPort: number }[]
 const nodes: TestServer[] = [];
 
 async function start(node: number): Promise<void> {
-  nodes[node] = await serve(places[node].flags, places[node].dir, { clock, env: testTokens });
+  nodes[node] = await serve(places[node].flags, places[node].dir, { clock, env });
 }
 
 beforeAll(async () => {
@@ -169,10 +176,7 @@ describe("any node takes any call", () => {
 
   test("of codeQ's clients, also when the token is in the first message of a stream", async () => {
     await everywhere(async (node, namespace) => {
-      // codeQ's own tokens exist for two of the namespaces. The others use a key.
-      const suffix = { default: "", acme: "-of-acme" }[namespace];
-      const key = suffix === undefined ? (await newKey(0, { namespace })).headers["X-API-Key"] : undefined;
-      const [producer, worker] = [key ?? `producer${suffix}`, key ?? `worker${suffix}`];
+      const [producer, worker] = [`producer-of-${namespace}`, (await newKey(0, { namespace })).headers["X-API-Key"]];
       const id = await completeOverCodeqStreams(node, producer, worker);
       expect((await new CodeqClient(node.rest, producer).get(`tasks/${id}`)).json.status).toBe("COMPLETED");
     });

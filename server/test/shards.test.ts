@@ -11,7 +11,7 @@ import { Stream } from "./lifecycle-stream.js";
 import { Receiver } from "./receiver.js";
 import { refusal } from "./refusal.js";
 import type { Rest } from "./rest.js";
-import { adminIn, complete, completeOverCodeqStreams, fourShards, shardsOf, within } from "./sharded.js";
+import { adminIn, complete, completeOverCodeqStreams, fourShards, placement, shardsOf, within } from "./sharded.js";
 import { withoutSearch } from "./small-files.js";
 
 /** `neighbour` shares shard 0 with `default`. */
@@ -82,13 +82,14 @@ describe("a namespace in shard 2", () => {
     { scope: "tag", target: "team:a" },
   ])("is stopped by its $scope budget", async (budget) => {
     const queue = `costly-${budget.scope}`;
-    expect((await acme.post("budgets", { ...budget, daily_usd: 1, on_exceed: "reject" })).status).toBe(200);
-    for (let i = 0; i < 2; i++) await acme.add(queue, { tags: { team: "a" } });
+    expect((await acme.post("budgets", { ...budget, daily_usd: 1, on_exceed: "hold" })).status).toBe(200);
+    const add = () => acme.add(queue, { tags: { team: "a" } });
+    await add();
     await complete(acme, queue, { usage: { cost_usd: 1 } });
-    expect((await acme.post("fetch", { queues: [queue] })).status).toBe(429);
+    const id = await add();
+    expect((await server.timeOut(acme.post("fetch", { queues: [queue], timeout: 1 }))).status).toBe(204);
+    expect(await stateOf(id)).toBe("held");
     expect((await acme.delete(`budgets/${budget.scope}/${budget.target}`)).status).toBe(200);
-    await complete(acme, queue);
-    await server.advance(24 * 3_600_000);
   });
 
   test("gets its webhooks, callbacks and notifications", async () => {
@@ -222,9 +223,8 @@ describe("an admin of default who selects no namespace", () => {
       (await root.post("jobs/bulk/preview", { action: "cancel", filter: { state: ["pending"] } })).json.count,
     ).toBe(1);
     for (const [name, id] of Object.entries(foreignJobs)) {
-      expect([(await root.get(`jobs/${id}`)).status, (await root.post(`jobs/${id}/cancel`)).status]).toEqual([
-        404, 404,
-      ]);
+      for (const { json } of [await root.get(`jobs/${id}`), await root.post(`jobs/${id}/cancel`)])
+        expect(json.reason).toBe("NOT_FOUND");
       expect((await root.post("enqueue", { queue: "mail", depends_on: [id] })).status).toBe(404);
       expect((await within(server, name).job(id)).state).toBe("pending");
     }
@@ -245,7 +245,7 @@ describe("an admin of default who selects no namespace", () => {
   test.each(["acme", "neighbour", "unused"])("cannot name a queue of %s, and is told to select it", async (name) => {
     const queue = `${name}::mail`;
     const cron = "0 0 1 1 *";
-    const everything = () => Promise.all(["queues", "namespaces"].map(async (path) => (await root.get(path)).text));
+    const everything = async () => [(await root.get("queues")).json, await placement(server)];
     const before = await everything();
     const requests: Record<string, [path: string, body: object]> = {
       enqueue: ["enqueue", { queue }],
@@ -261,15 +261,22 @@ describe("an admin of default who selects no namespace", () => {
       "queue budget": ["budgets", { scope: "queue", target: queue, daily_usd: 1 }],
       "budget with a namespace": ["budgets", { scope: "queue", target: "mail", namespace: name, daily_usd: 1 }],
       subscription: ["subscriptions", { url: "http://127.0.0.1:9/", queues: [queue] }],
+      "live events": ["live", { watch: { events: { queues: [queue] } } }],
       search: ["jobs/search", { queue }],
     };
     for (const [what, [path, body]] of Object.entries(requests))
       expect.soft((await root.post(path, body)).json, what).toMatchObject(unsupported);
-    expect.soft((await root.get(`cluster/events?queues=${queue}`)).json, "events").toMatchObject(unsupported);
+    for (const path of ["cluster/events", "events"])
+      expect.soft((await root.get(`${path}?queues=${queue}`)).json, path).toMatchObject(unsupported);
     const { worker } = server.rpc;
     const options = { headers: admin };
     for (const call of [
       () => worker.enqueue({ queue }, options),
+      () =>
+        worker
+          .subscribe({ queues: [queue] }, options)
+          [Symbol.asyncIterator]()
+          .next(),
       () => worker.fetch({ queues: ["mail", queue] }, options),
     ])
       expect.soft(await refusal(call())).toMatchObject({ reason: "UNSUPPORTED", message: unsupported.error });
@@ -287,7 +294,7 @@ describe("an admin of default who selects no namespace", () => {
     const request = { ...budget, daily_usd: 1 };
     const { status, json } = await root.post("budgets", request);
     expect([status, json.reason]).toEqual([501, "UNSUPPORTED"]);
-    expect(json.error).toContain("X-Corvo-Namespace: default");
+    expect(json.error).toMatch(/whole server.*X-Corvo-Namespace.*default/);
     expect((await root.get("budgets")).json).toEqual([]);
     const inDefault = within(server, "default");
     expect((await inDefault.post("budgets", request)).json).toMatchObject({ ...request, namespace: "default" });
@@ -386,7 +393,7 @@ test("metrics cover all shards, with each series once, and show a tenant only it
   const before = await enqueued();
   for (const name of namespaces) await server.rpc.worker.enqueue({ queue: "measured" }, { headers: adminIn(name) });
   expect(await enqueued()).toBe(before + namespaces.length);
-  const lines = (await root.get("metrics")).text.trim().split("\n");
+  const lines = (await root.get("metrics")).text.trim().split(/\n+/);
   for (const [name, shard] of Object.entries(shardOf)) {
     expect(lines).toContain(`corvo_queue_jobs{queue="${name}::measured",state="pending"} 1`);
     expect(lines).toContain(`corvo_namespace_shard{namespace="${name}",shard="${shard}"} 1`);
