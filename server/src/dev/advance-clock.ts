@@ -11,21 +11,23 @@ const settleMsMax = 5000;
 const askingMs = 100;
 const namedMax = 10;
 
-/** Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. */
+/**
+ * Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. A node has one
+ * clock, so this moves the time of the caller's shard and of every other shard that the node leads.
+ */
 export async function advanceClock(group: Group, clock: VirtualClock, ms: number, settle: boolean): Promise<void> {
-  if (group.shards.length > 1)
-    throw refused("UNSUPPORTED", "The virtual clock works only with one shard. Leave out --raft-shards.");
-  const { engine } = group.replica;
+  const replicas = group.shards.map(({ replica }) => replica).filter((one) => one === group.replica || one.serving);
+  const shards = replicas.map((replica): Clocked => ({ ...group, replica }));
   const targetMs = clock.nowMs() + ms;
   for (;;) {
-    if (settle) await settled(group);
-    await decided(group);
-    const nextMs = Math.min(engine.nextTimerMs(), clock.nextMs);
+    if (settle) await Promise.all(shards.map(settled));
+    await Promise.all(shards.map(decided));
+    const nextMs = Math.min(...replicas.map(({ engine }) => engine.nextTimerMs()), clock.nextMs);
     clock.moveTo(Math.min(nextMs, targetMs));
-    await group.replica.call(internalCommand(Verb.TICK));
+    await Promise.all(replicas.map((replica) => replica.call(internalCommand(Verb.TICK))));
     if (nextMs > targetMs) break;
   }
-  group.replica.purge(Math.max(0, clock.nowMs() - group.options.retentionMs));
+  for (const replica of replicas) replica.purge(Math.max(0, clock.nowMs() - group.options.retentionMs));
 }
 
 /** Every command was applied, and schedules know their next slots. */
