@@ -8,7 +8,7 @@ const dayMs = 86_400_000;
 export class Bed {
   private readonly cluster: DevCluster | undefined;
   /** The namespace in which the cases run. Undefined means `default`. */
-  private readonly namespace: string | undefined;
+  readonly namespace: string | undefined;
   /** The shard of that namespace. */
   private readonly shard: number;
   private nowMs = 0;

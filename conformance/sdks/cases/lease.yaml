@@ -101,10 +101,14 @@
       gives: { state: $is }
 
 - name: "{verb} of a job that never existed"
-  each: [{ verb: ack }, { verb: fail }, { verb: release }, { verb: step }]
+  each:
+    - { verb: ack, reason: $unknownClaim }
+    - { verb: fail, reason: NOT_FOUND }
+    - { verb: release, reason: $unknownClaim }
+    - { verb: step, reason: $unknownClaim }
   steps:
     - do: { verb: $verb, id: job_18000000000000000000000001, fence: "7", error: none }
-      fails: NOT_FOUND
+      fails: $reason
 
 - name: a heartbeat tells which jobs are no longer the caller's
   steps:

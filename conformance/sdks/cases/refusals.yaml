@@ -19,11 +19,11 @@
 # spec/rest.md §1, §2.2: authentication runs first, and only step 9 lets a request in. §2.6 recommends the same for RPC.
 - name: "a key that is {is}, with the role {role}, comes before an unknown job in {verb}"
   each:
-    - { is: missing, role: none, verb: job, reason: UNAUTHENTICATED }
-    - { is: unknown, role: none, verb: job, reason: UNAUTHENTICATED }
-    - { is: expired, role: admin, verb: delete, reason: UNAUTHENTICATED }
-    - { is: valid, role: readonly, verb: ack, reason: FORBIDDEN }
-    - { is: valid, role: worker, verb: delete, reason: FORBIDDEN }
+    - { is: missing, role: none, verb: job, reason: UNAUTHENTICATED, alone: NOT_FOUND }
+    - { is: unknown, role: none, verb: job, reason: UNAUTHENTICATED, alone: NOT_FOUND }
+    - { is: expired, role: admin, verb: delete, reason: UNAUTHENTICATED, alone: NOT_FOUND }
+    - { is: valid, role: readonly, verb: ack, reason: FORBIDDEN, alone: $unknownClaim }
+    - { is: valid, role: worker, verb: delete, reason: FORBIDDEN, alone: NOT_FOUND }
   steps:
     - key: { role: $role, is: $is }
       as: key
@@ -31,7 +31,7 @@
     - do: { verb: $verb, client: other, id: job_18000000000000000000000001 }
       fails: $reason
     - do: { verb: $verb, id: job_18000000000000000000000001 }
-      fails: NOT_FOUND
+      fails: $alone
 
 - name: "a key that is {is}, with the role {role}, comes before the state of the job"
   each:
@@ -99,7 +99,7 @@
 - name: an unknown job comes before a step that has a result but keeps the job
   steps:
     - step: { id: job_18000000000000000000000001, fence: "7", keep: true, result: 1 }
-      fails: NOT_FOUND
+      fails: $unknownClaim
     - make: { queue: =q, is: active }
       as: job
     - step: { id: $job.id, fence: $job.fence, keep: true, result: 1 }
