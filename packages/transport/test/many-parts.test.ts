@@ -52,7 +52,14 @@ test.each<[string, string, (message: Buffer) => Buffer, Record<string, string>]>
 
 test("the error for an unknown encoding repeats only its beginning", async () => {
   const { text } = await send("application/proto", jobs(1), { "content-encoding": "x".repeat(10_000) });
-  expect(text).toMatch(/unknown compression \\"x{64}\\"/);
+  expect(text).toMatch(/unknown compression \\"x{64}\.\.\.\\"/);
+});
+
+test("a padded name of an encoding does not get a compressed message past the checks", async () => {
+  const body = inEnvelope(1, gzipSync(jobs(500_000)));
+  const { text, calls } = await send("application/grpc-web+proto", body, { "grpc-encoding": `gzip${" ".repeat(60)}x` });
+  expect(decodeURIComponent(text)).toContain("unknown compression");
+  expect(calls).toBe(0);
 });
 
 test("a compressed message with a further flag is refused before it is read", async () => {

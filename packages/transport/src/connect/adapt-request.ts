@@ -46,7 +46,8 @@ export function asBinaryRequest(
   // connect-es repeats an unknown encoding in its error. In a gRPC header, that would be up to six times as long.
   for (const name of ["grpc-encoding", "connect-content-encoding", "content-encoding"]) {
     const value = header.get(name);
-    if (value !== null) header.set(name, value.slice(0, encodingCharsMax));
+    // The dots keep a shortened value unknown: `Headers` would trim `gzip` followed by spaces.
+    if (value !== null && value.length > encodingCharsMax) header.set(name, `${value.slice(0, encodingCharsMax)}...`);
   }
   const url = query === undefined ? request.url : `${request.url.split("?", 1)[0]}?${withoutMessage(query, gzip)}`;
   return { ...request, url, body };

@@ -1,4 +1,11 @@
-import { envelopeBytes, incompleteMessage, invalidFlags, messageTooLarge, secondMessage } from "../core/envelope.js";
+import {
+  envelopeBytes,
+  incompleteMessage,
+  invalidFlags,
+  messageTooLarge,
+  secondMessage,
+  undeclaredCompression,
+} from "../core/envelope.js";
 import { decompress } from "./gzip.js";
 import { bytesValueHead } from "./message-bytes.js";
 
@@ -80,8 +87,8 @@ export class WholeMessages {
     this.#wanted = envelopeBytes;
     this.#hasPassed = true;
     const isCompressed = envelope[0] === compressedFlag;
-    // connect-node refuses compressed messages if the headers name no compression.
-    if (isCompressed && !gzip) return [envelope];
+    // connect-node must never get a compressed message, because it would decompress it without our limits.
+    if (isCompressed && !gzip) throw undeclaredCompression();
     return enveloped(await this.#checked(envelope.subarray(envelopeBytes), isCompressed));
   }
 

@@ -93,8 +93,7 @@ export class EnvelopeReader {
   #open(bytes: Uint8Array, at: number): number {
     const flags = bytes[at]!;
     const length = ((bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!) >>> 0;
-    if (flags === compressedFlag)
-      throw new RpcError("internal", "", "protocol error: compressed message without a declared encoding");
+    if (flags === compressedFlag) throw undeclaredCompression();
     if (flags !== 0) throw invalidFlags(flags);
     if (length > this.messageBytesMax) throw messageTooLarge(length, this.messageBytesMax);
     return length;
@@ -146,6 +145,9 @@ export class MessageEnds {
     return ended;
   }
 }
+
+export const undeclaredCompression = (): RpcError =>
+  new RpcError("internal", "", "protocol error: compressed message without a declared encoding");
 
 /** For flags other than "compressed", which no request may have. */
 export function invalidFlags(flags: number): RpcError {
