@@ -1,7 +1,7 @@
 import type { Clock } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
-import type { ClientNames } from "@corvo/transport";
+import { type ClientNames, Scope } from "@corvo/transport";
 import type { View } from "@corvo/view";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
@@ -127,6 +127,12 @@ export async function openGroups(given: GroupOptions): Promise<{ groups: Groups;
     firstCopy && shard !== first ? new DependentCluster(shard.membership!, firstCopy) : undefined,
   );
   const namespaces = new NamespaceShards(shards, firstCopy);
+  const mayBeRevoked: GuardOptions["mayBeRevoked"] = (who, access) => {
+    if (who.identity.credential === "password") return false; // it is a flag, and not stored in shard 0
+    // Backups, exports and metrics show the data of all shards.
+    const shown = access?.scope === Scope.cluster ? dependent : [dependent[namespaces.shardOfCaller(who)]];
+    return shown.some((cluster) => cluster?.hasOutdatedKeys);
+  };
 
   const clientNames = limitNames(options.trustedProxies);
   const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
@@ -134,7 +140,7 @@ export async function openGroups(given: GroupOptions): Promise<{ groups: Groups;
   const guard = createGuard(first, options, log, {
     ssoSinceMs,
     signingKeys,
-    mayBeRevoked: (who) => dependent[namespaces.shardOfCaller(who)]?.hasOutdatedKeys === true,
+    mayBeRevoked: firstCopy && mayBeRevoked,
   });
   const codeqMetrics = new CodeqMetrics(engines);
   const shared: SharedParts = {

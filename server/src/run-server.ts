@@ -151,6 +151,7 @@ export async function startServer(
     const memberships = shards.flatMap(({ membership }) => membership ?? []);
     const { groups } = closers.add(await openGroups({ shards, options, log, restored: restart.request }));
     await whenReady(memberships);
+    await groups[0].namespaces.catchUp();
     const observers = closers.add(await observe(groups));
     closers.add(startTimers(groups));
     closers.add(startArtifactSweeps(groups));

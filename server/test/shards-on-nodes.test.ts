@@ -1,5 +1,8 @@
 // Three nodes with four shards, and a namespace in each shard. The tests share the cluster, and leave it healthy.
+
+import { once } from "node:events";
 import { rmSync, statSync } from "node:fs";
+import { request } from "node:http";
 import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import { sleep } from "@corvo/protocol";
@@ -260,6 +263,18 @@ describe("what is stored in shard 0", () => {
     expect(await enqueueAtEach(headers)).toEqual([401, 401, 401]);
   });
 
+  test("a revoked key gets its error through a node that has not heard of the revocation yet", async () => {
+    const { namespace, first, leader, bystander } = await remoteShard();
+    const key = "a-key-whose-text-was-chosen";
+    const { revoke } = await newKey(first, { namespace, key });
+    const enqueueAt = async (node: number) => (await nodes[node].rest.post("enqueue", { queue: "q" }, as(key))).status;
+    expect(await enqueueAt(bystander)).toBe(201);
+    partitions.isolate([peerAddress(bystander, 0)]);
+    await revoke(first);
+    await expect.poll(() => enqueueAt(leader)).toBe(401);
+    expect(await enqueueAt(bystander)).toBe(401);
+  });
+
   test("a node that is cut off from it stops serving within 5 s, so it cannot miss a revocation for longer", async () => {
     const { namespace, first, leader } = await remoteShard();
     const { headers, revoke } = await newKey(first, { namespace });
@@ -268,9 +283,25 @@ describe("what is stored in shard 0", () => {
     const waiting = revoked.post("fetch", { queues: ["due-later"], timeout: 60 });
     await nodes[leader].whenFetchesWait();
 
+    const ofAdmin = await newKey(first, { role: "admin" });
+    const backup = () => nodes[leader].rest.get(`admin/backup?format=json&namespace=${namespace}`, ofAdmin.headers);
+    expect((await backup()).status).toBe(200);
+    // The node admits this call at once, and gets the end of its body only after the revocation.
+    const slow = request(`${nodes[leader].url}/corvo.v1.QueueService/ListQueues`, {
+      method: "POST",
+      headers: { ...headers, "content-type": "application/json", "content-length": 2, expect: "100-continue" },
+    });
+    await once(slow, "continue");
+    slow.write("{");
+
     partitions.isolate([peerAddress(leader, 0)]);
     await revoke(first);
+    await ofAdmin.revoke(first);
     await sleep(clock, 5000);
+    const [slowResponse] = await once(slow.end("}"), "response");
+    expect(slowResponse.resume().statusCode).toBe(503);
+    expect((await backup()).status).toBe(503);
+    expect((await nodes[leader].rest.get("metrics", ofAdmin.headers)).status).toBe(503);
     const calls = [waiting, revoked.post("enqueue", { queue: "too-late" }), revoked.get("queues")];
     // A call may be rejected at once, or wait until the node has caught up.
     await sleep(clock, 1500);

@@ -146,7 +146,7 @@ export class ConfinedAdmin extends Principal {
   }
 
   override get ownsServerSettings(): boolean {
-    return this.ownsServer;
+    return this.ownsServer && this.overAll;
   }
 }
 

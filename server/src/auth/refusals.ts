@@ -33,7 +33,7 @@ export function tokenOutlived(): RpcError {
   return refused("OUTCOME_UNKNOWN", "the token has expired during the call; repeat it with a new one");
 }
 
-/** Ends an open call on a node that has lost contact with the leader of shard 0, which has the keys. */
+/** Rejects or ends a call on a node that has lost contact with the leader of shard 0, which has the keys. */
 export function keysOutdated(): RpcError {
   return refused("UNAVAILABLE", "This node cannot confirm that the credential is still valid. Try again.", {
     retryAfterMs: 500,

@@ -41,12 +41,16 @@ export class LeaderLease {
     this.#isStopped = true;
   }
 
-  /** The lease begins with the question: an answer may have waited in a socket during a pause. */
-  #renew(): void {
+  /** Asks for a confirmation now. The lease begins with the question: an answer may have waited in a socket during a pause. */
+  async ask(timeoutMs: number): Promise<boolean> {
     const askedMs = this.clock.monotonicMs();
+    const confirmed = await this.confirm(timeoutMs);
+    if (confirmed) this.untilMs = Math.max(this.untilMs, askedMs + this.times.leaseMs);
+    return confirmed;
+  }
+
+  #renew(): void {
     this.#cancel = this.clock.after(this.times.renewMs, () => this.#renew());
-    void this.confirm(roundMsMax).then((confirmed) => {
-      if (confirmed) this.untilMs = Math.max(this.untilMs, askedMs + this.times.leaseMs);
-    });
+    void this.ask(roundMsMax);
   }
 }

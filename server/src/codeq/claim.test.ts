@@ -136,7 +136,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
 test("a stream tells the transport who it is, and has its client wait while much is worked on", async () => {
   const group = { ...new Idle().group, codeq: { ofStream: async () => principal } };
   const call = { onAbort() {}, peer: "", identified: vi.fn() };
-  const stream = workerStream(group as never).open(call as unknown as Call, { send() {}, end() {} });
+  const stream = workerStream(group as never)(call as unknown as Call, { send() {}, end() {} }, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -148,7 +148,7 @@ test("a stream tells the transport who it is, and has its client wait while much
 test("a stream that does not say who it is ends", () => {
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) } as unknown as MessageSink;
-  workerStream({ clock } as unknown as Group).open({ onAbort() {} } as unknown as Call, out);
+  workerStream({ clock } as unknown as Group)({ onAbort() {} } as unknown as Call, out, stay);
   clock.advance(9_999);
   expect(ends).toEqual([]);
   clock.advance(1);

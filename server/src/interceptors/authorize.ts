@@ -53,8 +53,8 @@ export interface GuardOptions extends CallLimitOptions {
   signingKeys: readonly Uint8Array[];
   /** Decides which requests are accepted while no credential exists. Undefined: all. */
   protectedMode?: ProtectedMode;
-  /** Reports whether this node may have missed a revocation of a caller, so that its open calls must end. */
-  mayBeRevoked: (principal: Principal) => boolean;
+  /** Reports whether this node may have missed the revocation of a caller while the data of its call went on changing. */
+  mayBeRevoked?: (principal: Principal, access: HttpAccess | undefined) => boolean;
   /** Unix milliseconds. */
   nowMs: () => number;
   onError: (cause: unknown, where: string) => void;
@@ -92,7 +92,7 @@ export class Guard {
   /** New keys whose text their makers have chosen, by namespace. */
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
-  readonly watched = new WatchedCalls((principal, access) => this.mustStop(principal, access));
+  readonly watched = new WatchedCalls((principal, access) => this.refused(principal, access));
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
@@ -330,11 +330,7 @@ export class Guard {
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
     if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
       return undefined;
-    return this.mustStop(principal, method && this.rulesOfMethods.get(method));
-  }
-
-  private mustStop(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
-    return this.refused(principal, access) ?? (this.options.mayBeRevoked(principal) ? keysOutdated() : undefined);
+    return this.refused(principal, method && this.rulesOfMethods.get(method));
   }
 
   /** The rule of the method of a call. */
@@ -380,7 +376,10 @@ export class Guard {
     if (isOver !== undefined) return isOver;
     if (principal.namespace !== principal.identity.namespace && !principal.overAll)
       return forbidden("the key was moved to another namespace");
-    return access && denied(principal, access);
+    return (
+      (access && denied(principal, access)) ??
+      (this.options.mayBeRevoked?.(principal, access) ? keysOutdated() : undefined)
+    );
   }
 
   private hasOldToken({ identity: { credential, expiresAtMs }, session }: Principal): boolean {

@@ -9,9 +9,11 @@ import {
   type SqliteMirrorSchema,
   WorkerSchema,
 } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
-import type { Call } from "@corvo/transport";
+import { accessOf, type Call, restExtensions } from "@corvo/transport";
+import { denied } from "../auth/permissions.js";
 import { principalOf } from "../auth/principal.js";
 import { admit } from "../cluster/admit.js";
 import { removeNode, transferLeadership } from "../cluster/changes.js";
@@ -50,6 +52,8 @@ export const clusterService = (group: Group): ServiceImpl<typeof ClusterService>
   resumeWorker: orderMethod(group, ClusterService.method.resumeWorker, Verb.RESUME_WORKER),
 });
 
+const listNamespacesAccess = accessOf(NamespaceService.method.listNamespaces, restExtensions);
+
 const roleNames = {
   leader: "Leader",
   follower: "Follower",
@@ -69,6 +73,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
   const total = (read: (replica: Replica) => number): number => sumOver(shards, ({ replica }) => read(replica));
   const who = principalOf(call);
   const showsShards = shards.length > 1 && (who === undefined || who.overAll || listsAllNamespaces(who));
+  const showsNames = who === undefined || denied(who, listNamespacesAccess) === undefined;
   const role = roleNames[raft.role];
   const nodes = memberRows(group, role); // first, so that the health is as recent
   const snapshot = snapshotter.latest;
@@ -113,7 +118,9 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     stateBytes: BigInt(total(({ engine }) => engine.stateBytes)),
     sqliteMirror: mirrorOf(group.replica.engine.appliedIndex, group.view),
     shards: shards.length > 1 ? shards.length : 0,
-    groups: showsShards ? group.namespaces.byShard().map((names, shard) => shardStatus(shard, names, group)) : [],
+    groups: showsShards
+      ? group.namespaces.byShard().map((names, shard) => shardStatus(shard, showsNames ? names : [], group))
+      : [],
   };
 }
 

@@ -21,7 +21,7 @@ export class FirstShardCopy {
 
   constructor(readonly membership: Pick<Membership, "clock" | "confirm" | "hasPeers" | "isRecent">) {
     this.lease = new LeaderLease(membership.clock, (timeoutMs) => membership.confirm(timeoutMs), leaseTimes);
-    this.rounds = new ReadRounds(membership.clock, () => membership.confirm(catchUpMsMax));
+    this.rounds = new ReadRounds(membership.clock, () => this.lease.ask(catchUpMsMax));
     this.applied();
   }
 
@@ -75,7 +75,8 @@ export class DependentCluster implements Cluster {
     return this.own.takesWrites && this.first.isCurrent;
   }
   get leadsUntilMs(): number {
-    return Math.min(this.own.leadsUntilMs, this.first.currentUntilMs);
+    // After an interrupted join, shard 0 can have another node while this shard has none, and so needs no lease.
+    return Math.min(this.own.hasPeers ? this.own.leadsUntilMs : Number.POSITIVE_INFINITY, this.first.currentUntilMs);
   }
 
   /** Reports whether the shard has a leader, so that its data change, while this node may miss changes of keys. */

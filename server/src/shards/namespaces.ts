@@ -41,9 +41,9 @@ export class NamespaceShards {
     return names.map((some) => some.sort());
   }
 
-  /** Waits until this node knows all keys and namespaces that were acknowledged before, unless shard 0 has no leader. */
-  async catchUp(isWanted?: () => boolean): Promise<void> {
-    await this.firstCopy?.catchUp(isWanted);
+  /** Waits until this node knows all keys and namespaces that were acknowledged before. Returns false if shard 0 has no leader. */
+  async catchUp(isWanted?: () => boolean): Promise<boolean> {
+    return this.firstCopy?.catchUp(isWanted) ?? true;
   }
 
   /** Gives a namespace a shard if it has none. Resolves when this node knows the shard, or with the reason why it does not. */

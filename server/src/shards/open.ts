@@ -56,7 +56,7 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
 function shareMemory(shards: Shards): void {
   for (const shard of shards) {
     const others = shards.filter((one) => one !== shard);
-    shard.replica.memoryElsewhere = () => sumOver(others, ({ replica }) => replica.engine.stateBytes);
+    shard.replica.memoryElsewhere = () => sumOver(others, ({ replica }) => replica.memoryBytes);
   }
 }
 

@@ -4,6 +4,7 @@
 //
 // This node's replica of shard 0 may not have a new key, role or namespace yet. So before it gives up on a caller, it
 // catches up with shard 0. A caller that it would still reject goes to the leader of shard 0, which responds with the error.
+// A node that has got the request from another one responds itself, because the other node would only send it again.
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
   type IncomingRequest,
@@ -58,7 +59,8 @@ export class ShardPlacement implements Placement {
     if (method === undefined || !belongsToServer(method)) {
       const who = await this.findCaller(request, method);
       if (who instanceof RpcError) return who;
-      shardNow = () => (who === undefined ? (this.knownShard(request) ?? 0) : namespaces.shardOfCaller(who));
+      if (who === "rejected" && request.forwarded) return true;
+      shardNow = () => this.knownShard(request) ?? namespaces.shardOfCaller(who);
     }
     this.decided.set(request.header, shardNow);
     return this.forwardings[shardNow()].decide(request);
@@ -93,11 +95,14 @@ export class ShardPlacement implements Placement {
     return codeq.needsToken(header, path) ? undefined : guard.peekNow(header, path, request.peer);
   }
 
-  /** Returns the caller after its namespace has got the shard that it needs, or undefined if it would be rejected. */
+  /**
+   * Returns the caller after its namespace has got the shard that it needs, or `rejected`. Returns undefined if this node
+   * would reject it, but could not catch up with shard 0.
+   */
   private async findCaller(
     request: IncomingRequest,
     method: DescMethod | undefined,
-  ): Promise<Principal | RpcError | undefined> {
+  ): Promise<Principal | RpcError | "rejected" | undefined> {
     const { guard, codeq, namespaces, shards } = this.server;
     const [header, path] = [headerOf({ headers: request.header }), pathOf(request, method)];
     const peek = () => (codeq.needsToken(header, path) ? codeq : guard).peek(header, path, request.peer);
@@ -106,9 +111,10 @@ export class ShardPlacement implements Placement {
     const before = knowledge();
     let who = await peek();
     if (who === undefined) {
-      await namespaces.catchUp(() => !request.isGone());
+      const isCurrent = await namespaces.catchUp(() => !request.isGone());
       // Each look at a wrong credential counts against its client, so it looks again only if that can help.
       if (knowledge() !== before) who = await peek();
+      if (who === undefined && isCurrent) return "rejected";
     }
     return method === undefined || needsShard(method) ? namespaces.withShard(who) : who;
   }

@@ -126,7 +126,7 @@ type GetClusterStatusResponse struct {
 	LeaderChanges []*LeaderChange `protobuf:"bytes,24,rep,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
 	// Number of shards. Absent: one.
 	Shards int32 `protobuf:"varint,25,opt,name=shards,proto3" json:"shards,omitempty"`
-	// The state of each shard, if there are several and the caller may list all namespaces. The leader, the term and the
+	// The state of each shard, if there are several and the caller is in `default` without a queue scope. The leader, the term and the
 	// state hash above are then those of shard 0, and the counters are sums over all shards.
 	Groups []*ShardStatus `protobuf:"bytes,26,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Since when the leader leads, as far as this node has seen it. Absent: there is no leader.
@@ -417,7 +417,7 @@ type ShardStatus struct {
 	LeaderId string `protobuf:"bytes,10,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	// Its load: events per second, such as an enqueue, the start of a job or its end, over about the last 10 s.
 	EventsPerSecond float64 `protobuf:"fixed64,11,opt,name=events_per_second,json=eventsPerSecond,proto3" json:"events_per_second,omitempty"`
-	// The namespaces that it stores, sorted by name.
+	// The namespaces that it stores, sorted by name. Empty if the caller's role may not list namespaces.
 	Namespaces    []string `protobuf:"bytes,12,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -45,8 +45,7 @@ class NamespaceService(Protocol):
     """
     async def list_namespaces(self, request: ListNamespacesRequest, ctx: RequestContext[ListNamespacesRequest, ListNamespacesResponse], /) -> ListNamespacesResponse:
         """
-        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-        through their first use. Callers of a namespace other than `default` see only their own.
+        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -195,8 +194,7 @@ class NamespaceServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListNamespacesResponse:
         """
-        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-        through their first use. Callers of a namespace other than `default` see only their own.
+        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
         """
         return await self.execute_unary(
             request=request,
@@ -315,8 +313,7 @@ class NamespaceServiceSync(Protocol):
     """
     def list_namespaces(self, request: ListNamespacesRequest, ctx: RequestContext[ListNamespacesRequest, ListNamespacesResponse], /) -> ListNamespacesResponse:
         """
-        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-        through their first use. Callers of a namespace other than `default` see only their own.
+        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -463,8 +460,7 @@ class NamespaceServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListNamespacesResponse:
         """
-        Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-        through their first use. Callers of a namespace other than `default` see only their own.
+        Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
         """
         return self.execute_unary(
             request=request,

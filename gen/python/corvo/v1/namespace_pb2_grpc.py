@@ -71,8 +71,7 @@ class NamespaceServiceServicer:
     """
 
     def ListNamespaces(self, request, context):
-        """Returns the namespaces that were created, sorted by name. With several shards, it also returns those that got a shard
-        through their first use. Callers of a namespace other than `default` see only their own.
+        """Returns all namespaces, sorted by name. Callers of a namespace other than `default` see only their own.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

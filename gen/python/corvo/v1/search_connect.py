@@ -67,7 +67,7 @@ class SearchService(Protocol):
     async def rebuild_view(self, request: RebuildViewRequest, ctx: RequestContext[RebuildViewRequest, RebuildViewResponse], /) -> RebuildViewResponse:
         """
         Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-        then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+        then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -259,7 +259,7 @@ class SearchServiceClient(ConnectClient):
     ) -> RebuildViewResponse:
         """
         Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-        then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+        then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
         """
         return await self.execute_unary(
             request=request,
@@ -305,7 +305,7 @@ class SearchServiceSync(Protocol):
     def rebuild_view(self, request: RebuildViewRequest, ctx: RequestContext[RebuildViewRequest, RebuildViewResponse], /) -> RebuildViewResponse:
         """
         Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-        then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+        then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -495,7 +495,7 @@ class SearchServiceClientSync(ConnectClientSync):
     ) -> RebuildViewResponse:
         """
         Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-        then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+        then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
         """
         return self.execute_unary(
             request=request,

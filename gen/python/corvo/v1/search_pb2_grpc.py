@@ -91,7 +91,7 @@ class SearchServiceServicer:
 
     def RebuildView(self, request, context):
         """Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-        then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+        then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -60,7 +60,7 @@ type SearchServiceClient interface {
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
 	SearchFulltext(context.Context, *connect.Request[v1.SearchFulltextRequest]) (*connect.Response[v1.SearchFulltextResponse], error)
 	// Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-	// then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+	// then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
 	RebuildView(context.Context, *connect.Request[v1.RebuildViewRequest]) (*connect.Response[v1.RebuildViewResponse], error)
 }
 
@@ -145,7 +145,7 @@ type SearchServiceHandler interface {
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
 	SearchFulltext(context.Context, *connect.Request[v1.SearchFulltextRequest]) (*connect.Response[v1.SearchFulltextResponse], error)
 	// Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-	// then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+	// then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
 	RebuildView(context.Context, *connect.Request[v1.RebuildViewRequest]) (*connect.Response[v1.RebuildViewResponse], error)
 }
 

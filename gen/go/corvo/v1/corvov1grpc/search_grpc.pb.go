@@ -47,7 +47,7 @@ type SearchServiceClient interface {
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
 	SearchFulltext(ctx context.Context, in *SearchFulltextRequest, opts ...grpc.CallOption) (*SearchFulltextResponse, error)
 	// Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-	// then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+	// then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
 	RebuildView(ctx context.Context, in *RebuildViewRequest, opts ...grpc.CallOption) (*RebuildViewResponse, error)
 }
 
@@ -117,7 +117,7 @@ type SearchServiceServer interface {
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
 	SearchFulltext(context.Context, *SearchFulltextRequest) (*SearchFulltextResponse, error)
 	// Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-	// then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+	// then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
 	RebuildView(context.Context, *RebuildViewRequest) (*RebuildViewResponse, error)
 	mustEmbedUnimplementedSearchServiceServer()
 }

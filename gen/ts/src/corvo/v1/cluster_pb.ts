@@ -222,7 +222,7 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   shards: number;
 
   /**
-   * The state of each shard, if there are several and the caller may list all namespaces. The leader, the term and the
+   * The state of each shard, if there are several and the caller is in `default` without a queue scope. The leader, the term and the
    * state hash above are then those of shard 0, and the counters are sums over all shards.
    *
    * @generated from field: repeated corvo.v1.ShardStatus groups = 26;
@@ -358,7 +358,7 @@ export type ShardStatus = Message<"corvo.v1.ShardStatus"> & {
   eventsPerSecond: number;
 
   /**
-   * The namespaces that it stores, sorted by name.
+   * The namespaces that it stores, sorted by name. Empty if the caller's role may not list namespaces.
    *
    * @generated from field: repeated string namespaces = 12;
    */

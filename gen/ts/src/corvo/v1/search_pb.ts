@@ -1139,7 +1139,7 @@ export const SearchService: GenService<{
   },
   /**
    * Rebuilds the read view from state and archive while the node continues to serve. Responds when it is done; until
-   * then the old view serves searches. With several shards, it rebuilds the view of the shard that has the caller's namespace.
+   * then the old view serves searches. In a cluster, the node that leads the shard of the caller's namespace does this.
    *
    * @generated from rpc corvo.v1.SearchService.RebuildView
    */
