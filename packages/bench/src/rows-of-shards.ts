@@ -1,5 +1,5 @@
 // Measures what shards gain on three nodes. The nodes share the cores of this machine, so their throughput says little.
-// The row compares CPU time instead: on separate machines, the main thread of the busiest node limits the throughput.
+// The rows compare CPU time instead: on separate machines, the main thread of the busiest node limits the throughput.
 import { join } from "node:path";
 import type { CorvoClient } from "@corvo/sdk";
 import { completeCluster, type Node, nodeFlags, startCluster, statusOf, stopAll, until } from "./cluster.js";
@@ -8,11 +8,14 @@ import { createNamespace } from "./targets.js";
 import { type Group, median, payload, type Result, round, type TestBed } from "./test-bed.js";
 
 const namespaceCount = 3;
-/** The number of jobs that each namespace has in flight. */
-const concurrency = 10;
+/**
+ * The number of jobs that each namespace has in flight, with one row for each. Requests that arrive together share a log
+ * entry, but only within a shard. The fewer there are, the more the additional entries of three shards cost.
+ */
+const concurrencies = [10, 100];
 /** Each namespace gets this many jobs in a turn for every second of `--seconds`. */
-const jobsPerSecond = 200;
-const warmUpTurns = 3;
+const jobsPerSecond = 120;
+const warmUpTurns = 2;
 const pairsMin = 7;
 const queue = "bench.q";
 
@@ -28,15 +31,15 @@ type Setups = [oneShard: Setup, threeShards: Setup];
 export async function shardGroup(bed: TestBed): Promise<Group<Setups>> {
   const { corvo } = bed.options;
   const flags = await nodeFlags("node-1");
-  const row = {
-    name: "three shards against one, CPU time of the busiest node, one job a request",
+  const rows = concurrencies.map((concurrency) => ({
+    name: `three shards against one, CPU time of the busiest node, one job a request, c=${concurrency} in each namespace`,
     unit: "%",
     more: false,
     must: 70,
     aim: 70,
     once: true,
-    run: (setups: Setups) => compare(bed, setups),
-  };
+    run: (setups: Setups) => compare(bed, setups, concurrency),
+  }));
   return {
     flags,
     prepare: async (process, home) => {
@@ -57,7 +60,7 @@ export async function shardGroup(bed: TestBed): Promise<Group<Setups>> {
       for (const client of setups.flatMap(({ clients }) => clients)) client.close();
       await stopAll(setups.flatMap(({ members }) => members));
     },
-    rows: process.platform === "linux" ? [row] : [],
+    rows: process.platform === "linux" ? rows : [],
   };
 }
 
@@ -80,15 +83,15 @@ async function connectClients(members: Node[], shards: number): Promise<Setup> {
   return { members, clients };
 }
 
-async function compare(bed: TestBed, setups: Setups): Promise<Result> {
+async function compare(bed: TestBed, setups: Setups, concurrency: number): Promise<Result> {
   const { seconds, runs, say } = bed.options;
   const jobs = jobsPerSecond * seconds;
-  for (const setup of setups) await turn(setup, jobs * warmUpTurns);
+  for (const setup of setups) await turn(setup, jobs * warmUpTurns, concurrency);
   const busiestUs: [number[], number[]] = [[], []];
   for (let pair = 0; pair < Math.max(pairsMin, runs); pair++) {
     const nodesUs: number[][] = [];
     for (const side of pair % 2 === 0 ? [0, 1] : [1, 0]) {
-      nodesUs[side] = await turn(setups[side], jobs);
+      nodesUs[side] = await turn(setups[side], jobs, concurrency);
       busiestUs[side].push(Math.max(...nodesUs[side]));
     }
     if (!(await hasSpreadLeaders(setups[1].members))) throw new Error("two shards have the same leader again");
@@ -106,14 +109,14 @@ async function compare(bed: TestBed, setups: Setups): Promise<Result> {
 }
 
 /** Runs this many jobs in each namespace. Returns the CPU time of each node's main thread, in microseconds a job. */
-async function turn({ members, clients }: Setup, jobs: number): Promise<number[]> {
+async function turn({ members, clients }: Setup, jobs: number, concurrency: number): Promise<number[]> {
   const beforeMs = members.map(({ process }) => process.cpuMs("main"));
-  await Promise.all(clients.map((client) => runJobs(client, jobs)));
+  await Promise.all(clients.map((client) => runJobs(client, jobs, concurrency)));
   return members.map(({ process }, i) => ((process.cpuMs("main") - beforeMs[i]) * 1000) / (jobs * clients.length));
 }
 
 /** Enqueues, fetches and acknowledges each job with a request of its own. Rejects if a request fails. */
-async function runJobs(client: CorvoClient, jobs: number): Promise<void> {
+async function runJobs(client: CorvoClient, jobs: number, concurrency: number): Promise<void> {
   const data: unknown = JSON.parse(payload);
   let left = jobs;
   const work = async (): Promise<void> => {
