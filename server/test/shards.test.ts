@@ -230,6 +230,14 @@ describe("an admin of default who selects no namespace", () => {
     }
   });
 
+  test("cannot change another namespace's webhook, and creates none with its ID", async () => {
+    for (const name of ["acme", "neighbour"]) {
+      const { id } = (await within(server, name).post("webhooks", { url: "http://127.0.0.1:9/own" })).json;
+      expect((await root.post("webhooks", { id, url: "http://127.0.0.1:9/all" })).json.reason).toBe("NOT_FOUND");
+    }
+    expect((await root.get("webhooks")).json).toEqual([]);
+  });
+
   test("manages the keys of all namespaces", async () => {
     const { api_key, key_hash } = (await root.post("auth/keys", { name: "k", namespace: "gamma" })).json;
     expect((await root.get("auth/keys")).json).toContainEqual(

@@ -38,6 +38,7 @@ export const webhookService = (group: Group): ServiceImpl<typeof WebhookService>
     }),
     async setWebhook(request, context) {
       mayChange(group, callOf(context), request.id);
+      assertIdIsNotElsewhere(group, request.id);
       if (!request.generateSecret) return setWebhook(request, context);
       // The engine is deterministic, so the secret is created here.
       const secret = `whsec_${randomBytes(24).toString("base64")}`;
@@ -160,6 +161,17 @@ function mayChange(group: Group, call: Call, id: string): void {
     .some((hook) => hook.id === id && hook.namespace === "");
   if (isShared)
     throw forbidden(`webhook "${id}" receives the events of all namespaces; only an admin of default may change it`);
+}
+
+/**
+ * Callers of `default` may choose the ID of a new webhook. An engine rejects the IDs of other namespaces in its own shard,
+ * and this rejects those in other shards. Otherwise an admin who meant to change a tenant's webhook would create one for the
+ * whole server.
+ */
+function assertIdIsNotElsewhere({ shard, shards }: Group, id: string): void {
+  if (id === "" || shard.number !== 0) return;
+  const hasIt = ({ replica }: Shard) => replica.engine.webhooks().some((one) => one.id === id && one.namespace !== "");
+  if (shards.slice(1).some(hasIt)) throw refused("NOT_FOUND", `webhook "${id}" not found`, { field: "id" });
 }
 
 function webhookOf(group: Group, call: Call, id: string): WebhookRecord {
