@@ -52,7 +52,10 @@ async function ask(
 ): Promise<Outcome> {
   // A profile of this length is rejected after the caller has been admitted, so none is recorded.
   const values = access.method.name === "CaptureProfile" ? ({ name }: DescField) => ({ seconds: 61 })[name] : fill;
-  return (await callAny(walkedServer, transport, access, key, values))!;
+  const outcome = (await callAny(walkedServer, transport, access, key, values))!;
+  // A blocked caller sees nothing, whether or not the tenants are isolated.
+  expect(outcome.said).not.toContain("too many wrong credentials");
+  return outcome;
 }
 
 const rest = (method: string, path: string, key: string, body?: unknown) =>
@@ -95,6 +98,8 @@ describe.each(layouts)("$name", (layout) => {
   it("without a credential, or with a wrong one, only the methods for anybody can be called", async () => {
     for (const key of [undefined, "corvo_wrong"])
       for (const [access, transport] of walk()) {
+        // An address is blocked if it keeps sending more than 20 wrong credentials a second.
+        server.clock.advance(50);
         const { code } = await ask(transport, access, key);
         expect(code === "unauthenticated", `${access.method.name} over ${transport}`).toBe(
           access.caller !== Caller.anybody,
