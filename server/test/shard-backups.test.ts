@@ -156,7 +156,7 @@ test("a backup of one shard is divided among four, and each namespace keeps ever
   const acme = within(divided, "acme");
   await acme.post("workers/w1/resume");
   for (const queue of ["family", "family", "batched", "after", "second"]) await complete(acme, queue);
-  await acme.post(`jobs/${jobs.held}/cancel`);
+  await acme.post(`jobs/${jobs.scheduled}/cancel`);
   await divided.idle();
   expect(receiver.received.map(({ json }) => json.event.queue)).toEqual(["acme::work"]);
 });
