@@ -3,7 +3,7 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ClusterNodeSchema, LeaderChangeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
-import { type Shard, sumOver } from "../shards/shard.js";
+import type { Shard } from "../shards/shard.js";
 import { followerLags, type GroupFacts, groupFacts, type MemberInGroup } from "./group-facts.js";
 import type { Membership } from "./membership.js";
 import { programOf } from "./new-member.js";
@@ -31,11 +31,8 @@ export function memberRows(
   state: string,
 ): MessageInitShape<typeof ClusterNodeSchema>[] {
   const { membership, options, reports } = group;
-  const [{ raft }] = group.shards;
-  const own = reports.ofSelf(
-    sumOver(group.shards, ({ replica }) => replica.engine.appliedIndex),
-    group.clock.nowMs(),
-  );
+  const [{ raft, replica }] = group.shards;
+  const own = reports.ofSelf(replica.engine.appliedIndex, group.clock.nowMs()); // of shard 0, as the others report it
   const members = membership?.members.all() ?? [];
   // Alone, or without a copy of the state yet.
   if (membership === undefined || members.length === 0) {
