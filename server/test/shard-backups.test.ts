@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { proving } from "../../tools/scale.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { admin, as } from "./auth-server.js";
 import { fillEverything, readEverything } from "./everything.js";
@@ -70,7 +71,8 @@ describe("a server with four shards", () => {
     backup = await backupOf(source);
   });
 
-  test("is restored into a directory, with each namespace in its shard", async () => {
+  // A restore writes a log of the default size for each shard, which is too slow to do three times in `npm test`.
+  test.runIf(proving)("is restored into a directory, with each namespace in its shard", async () => {
     const [file, dir] = [asFile(backup), temporaryDirectory()];
     const examined = await examineBackupFile(file);
     expect(examined).toMatchObject({ liveJobs: 3, finishedJobs: 3 });
@@ -156,7 +158,7 @@ test("a backup of one shard is divided among four, and each namespace keeps ever
   const acme = within(divided, "acme");
   await acme.post("workers/w1/resume");
   for (const queue of ["family", "family", "batched", "after", "second"]) await complete(acme, queue);
-  await acme.post(`jobs/${jobs.scheduled}/cancel`);
+  expect((await acme.post(`jobs/${jobs.scheduled}/cancel`)).status).toBe(200);
   await divided.idle();
   expect(receiver.received.map(({ json }) => json.event.queue)).toEqual(["acme::work"]);
 });
