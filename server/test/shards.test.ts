@@ -238,6 +238,10 @@ describe("an admin of default who selects no namespace", () => {
     expect((await root.get("webhooks")).json).toEqual([]);
   });
 
+  test("is told that a job does not exist when it acknowledges an unknown one, as with one shard", async () => {
+    expect((await root.post(`ack/${foreignJobs.acme}`)).json.reason).toBe("NOT_FOUND");
+  });
+
   test("manages the keys of all namespaces", async () => {
     const { api_key, key_hash } = (await root.post("auth/keys", { name: "k", namespace: "gamma" })).json;
     expect((await root.get("auth/keys")).json).toContainEqual(

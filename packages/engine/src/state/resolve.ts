@@ -42,7 +42,7 @@ const id = new JobIdReader();
  */
 export function findClaimedJob(s: State, buf: Uint8Array, start: number, end: number): number {
   const row = findJob(s, buf, start, end);
-  return row === notFound && !s.tenant.allNamespaces ? notLive : row;
+  return row === notFound && !s.tenant.allNamespaces && !s.tenant.isConfinedAdmin ? notLive : row;
 }
 
 /** The same for the numbers of an ID. */
