@@ -88,6 +88,8 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
     const acme = await keyOf("acme");
     for (const namespace of ["default", "beta"]) {
       const key = await keyOf(namespace);
+      // A job can only depend on earlier IDs, and each shard counts for itself, so the caller's shard has to be ahead.
+      await fresh.rest.post("enqueue/batch", { jobs: Array(100).fill({ queue: "earlier" }) }, { "x-api-key": key });
       for (const access of methods.filter(({ method }) => !["PutSchedule", "Step"].includes(method.name))) {
         const theirs: string = (await fresh.rest.post("enqueue", { queue: "mail" }, { "x-api-key": acme })).json.job_id;
         const never = `job_${"0".repeat(16)}${theirs.slice(20)}`;
