@@ -111,12 +111,25 @@ export async function runServer(
       log.info("received shutdown signal", { signal: why });
       stopping?.();
     }
+    const cancelExit = typeof why === "string" ? exitIfStuck(options, log) : undefined;
     await server.stop();
+    cancelExit?.();
     port = typeof why === "string" ? undefined : why;
     if (port !== undefined) continue;
     log.info("corvo server stopped");
     return 0;
   }
+}
+
+/** How long closing may take after the calls in progress have had their time. */
+const closeMsMax = 60_000;
+
+/** Ends the process if it cannot stop, because it would keep its data directory locked. Returns a function that cancels this. */
+function exitIfStuck({ clock, shutdownTimeoutMs }: ServerOptions, log: Log): () => void {
+  return clock.after(shutdownTimeoutMs + closeMsMax, () => {
+    log.error("the server could not stop cleanly and exits now; the next start recovers as it does after a crash");
+    process.exit(1);
+  });
 }
 
 /**
@@ -159,7 +172,8 @@ export async function startServer(
     const { address, connectionFailed } = closers.add(await listen(groups, observers, restart, port));
     void whenMustReopen(memberships).then(restart.request);
     warnIfShardsAreIdle(groups[0]);
-    announceReady(address, groups[0].guard.directory.open, options, log);
+    // A node that still waits for its copy of the state does not know the keys yet.
+    announceReady(address, groups[0].guard.directory.open && !memberships[0]?.receivesCopy, options, log);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
       await Promise.all(memberships.map((one) => one.leave()));

@@ -4,7 +4,7 @@ import { buffer, text } from "node:stream/consumers";
 import { ManualClock } from "@corvo/protocol";
 import { type Listener, TlsLinks } from "@corvo/raft";
 import { resetStream } from "@corvo/transport";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test } from "vitest";
 import { scaled } from "../../../tools/scale.js";
 import { PeerHttp } from "./peer-http.js";
 
@@ -64,6 +64,18 @@ test("a process without the key gets no answer", async () => {
   const stream = stranger.http.request(two.address, { ":path": "/" });
   await expect(once(stream, "response")).rejects.toThrow();
   expect(served).toBe(0);
+});
+
+test("a member that never closes its side of a connection does not keep this node from stopping", async () => {
+  const [one, frozen] = [await member(), await member()];
+  frozen.links.accept("h2", (socket) => {
+    socket.allowHalfOpen = true;
+    onTestFinished(() => void socket.destroy());
+  });
+  const stream = one.http.request(frozen.address, { ":path": "/" }).on("error", () => {});
+  await once(stream, "ready");
+  stream.session!.close();
+  await one.http.close();
 });
 
 test("a member that ends breaks its streams, and the next request connects again", async () => {

@@ -1,4 +1,5 @@
 import http2 from "node:http2";
+import type { Socket } from "node:net";
 import { type Clock, repeat } from "@corvo/protocol";
 import type { TlsLinks } from "@corvo/raft";
 import { detachChunks, keepSession, transportLimits } from "@corvo/transport";
@@ -56,6 +57,7 @@ export class PeerHttp {
   readonly #handlers = new Map<string, PeerHandler>();
   readonly #dialled = new Set<Connection>();
   readonly #sessions = new Set<http2.Http2Session>();
+  readonly #sockets = new Set<Socket>();
 
   constructor(links: TlsLinks, clock: Clock) {
     this.#clock = clock;
@@ -72,7 +74,7 @@ export class PeerHttp {
     this.#server.on("session", (session) => this.#add(session));
     const onStream: OnStream = (stream, headers, _flags, rawHeaders) => this.#serve(stream, headers, rawHeaders);
     this.#server.on("stream", onStream);
-    links.accept(protocol, (socket) => this.#server.emit("connection", socket));
+    links.accept(protocol, (socket) => this.#server.emit("connection", this.#track(socket)));
   }
 
   /**
@@ -139,7 +141,14 @@ export class PeerHttp {
   async close(): Promise<void> {
     const closed = [...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve)));
     for (const session of this.#sessions) session.destroy();
+    // A session that had begun to close gracefully would wait for the other side, which may never close its socket.
+    for (const socket of this.#sockets) socket.destroy();
     await Promise.all(closed);
+  }
+
+  #track(socket: Socket): Socket {
+    this.#sockets.add(socket);
+    return socket.once("close", () => this.#sockets.delete(socket));
   }
 
   #dial(address: string): Connection {
@@ -147,7 +156,7 @@ export class PeerHttp {
     if (socket === undefined) throw new RangeError(`${address} is not an address like host:9400`);
     socket.setNoDelay(true);
     const session = http2.connect("http://peer", {
-      createConnection: () => socket,
+      createConnection: () => this.#track(socket),
       maxSessionMemory: sessionMemoryMiB,
       maxSendHeaderBlockLength: sentHeaderBytesMax,
       peerMaxConcurrentStreams: streamsMax,
