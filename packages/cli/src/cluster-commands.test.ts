@@ -39,9 +39,9 @@ test("an admin of several shards is told that an overview covers only the namesp
   const showsNote = async (line: string): Promise<boolean> => {
     const { out, err, code } = await corvo(line, { tty: true });
     expect(code, err).toBe(0);
-    return /only (the queues of the )?namespace default/.test(out + err);
+    return /only (the (queues of the )?)?namespace default/.test(out + err);
   };
-  const lines = ["status", "queues", "top --once"];
+  const lines = ["status", "queues", "workers", "schedules", "list", "top --once"];
   for (const line of lines) expect(await showsNote(line), line).toBe(false);
   const groups = ["default", "acme"].map((name, shard) => ({ shard, leader_id: "a", namespaces: [name] }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes: [], groups });

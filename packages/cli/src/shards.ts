@@ -1,5 +1,6 @@
 // What the commands say about a server with several shards. An admin of such a server sees one namespace at a time, so
 // the commands that otherwise give an overview of all namespaces have to point that out.
+import { Failure } from "./failure.js";
 import type { Session } from "./session.js";
 
 /** A shard, as in the cluster status. */
@@ -24,11 +25,22 @@ export function hiddenNamespaces(session: Session, { groups = [] }: ShardedStatu
   return groups.flatMap(({ namespaces = [] }) => namespaces).filter((name) => name !== "default");
 }
 
-/** Tells an admin that a list of queues leaves out the other namespaces. */
+/** Tells an admin that a list leaves out the other namespaces. */
 export function noteHiddenNamespaces(session: Session, status: ShardedStatus): void {
   const [other] = hiddenNamespaces(session, status);
   if (other === undefined) return;
   session.note(
-    `note: this server has several shards, so only the queues of the namespace default are shown. To see another namespace, add for example --namespace ${other}`,
+    `note: this server has several shards, so only the namespace default is shown. To see another namespace, add for example --namespace ${other}`,
   );
+}
+
+/** Adds that note below a table on a terminal. It costs another request, so scripts go without it. */
+export async function noteIfSharded(session: Session): Promise<void> {
+  if (session.output !== "table" || !session.io.stdoutIsTty) return;
+  try {
+    noteHiddenNamespaces(session, JSON.parse((await session.client.call("GET", "/api/v1/cluster/status")).text));
+  } catch (error) {
+    // A key that may not read the cluster status is not an admin's.
+    if (!(error instanceof Failure)) throw error;
+  }
 }

@@ -4,7 +4,7 @@ import { encodeObject } from "../json.js";
 import { printList } from "../listing.js";
 import { guardQueueName, listQueues, type Queue } from "../queues.js";
 import type { Session } from "../session.js";
-import { noteHiddenNamespaces } from "../shards.js";
+import { noteIfSharded } from "../shards.js";
 import type { Column } from "../table.js";
 import { durationFlagMs, shortDuration } from "../time.js";
 import { segment } from "../urls.js";
@@ -62,18 +62,9 @@ export const queues: CommandSpec = {
     });
     if (session.output === "table" && !session.outputJson && found.length === 0)
       session.hint("there are no queues yet; the first job creates one: corvo enqueue hello '{}'");
-    if (session.output === "table" && session.io.stdoutIsTty) await noteIfSharded(session);
+    await noteIfSharded(session);
   },
 };
-
-/** This costs another request, so scripts go without it. A key that may not read the cluster status is not an admin's. */
-async function noteIfSharded(session: Session): Promise<void> {
-  try {
-    noteHiddenNamespaces(session, JSON.parse((await session.client.call("GET", "/api/v1/cluster/status")).text));
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-  }
-}
 
 function limitsOf(queue: Queue): string {
   const limits: string[] = [];

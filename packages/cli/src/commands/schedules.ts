@@ -4,6 +4,7 @@ import { rememberJob } from "../last-job.js";
 import { printOne } from "../listing.js";
 import { limitFlag, printPages, textMember } from "../pages.js";
 import { schedulePath as path, policyFlags, putSchedule, scheduleFlags } from "../schedule.js";
+import { noteIfSharded } from "../shards.js";
 import { queryOf } from "../urls.js";
 import { enqueueBody, jobFlags } from "./enqueue.js";
 
@@ -53,6 +54,7 @@ const listSpec: CommandSpec = {
         { title: "OVERLAP", value: (row) => row.overlap, wide: true },
       ],
     });
+    await noteIfSharded(session);
   },
 };
 

@@ -4,6 +4,7 @@ import { encodeObject } from "../json.js";
 import type { Listing } from "../listing.js";
 import { limitFlag, type PagedListing, printPages, textMember } from "../pages.js";
 import { Session } from "../session.js";
+import { noteIfSharded } from "../shards.js";
 import type { Column } from "../table.js";
 import { attempts, searchSorts } from "../words.js";
 import { bulk } from "./bulk.js";
@@ -102,7 +103,10 @@ const listJobs: CommandSpec = {
   summary: "find jobs, as a table",
   examples: ["corvo list", "corvo list --state active --queue emails.send", "corvo list --fields id,state,tags.tenant"],
   notes: ["The filters of corvo search."],
-  run: (session, _args, flags) => printPages(session, flags, found(session, flags)),
+  async run(session, _args, flags) {
+    await printPages(session, flags, found(session, flags));
+    await noteIfSharded(session);
+  },
 };
 
 function jobTable(session: Session): Listing<Found> & { member: string } {

@@ -2,6 +2,7 @@ import { type AnyCommand, type CommandSpec, requestIdFlag, text } from "../comma
 import { exitCodes, Failure } from "../failure.js";
 import { printList } from "../listing.js";
 import type { Session } from "../session.js";
+import { noteIfSharded } from "../shards.js";
 import { segment } from "../urls.js";
 import { attempts } from "../words.js";
 
@@ -52,6 +53,7 @@ export const workers: CommandSpec = {
         { title: "QUEUES", value: (worker) => queuesOf(worker), cut: true },
       ],
     });
+    await noteIfSharded(session);
   },
 };
 
