@@ -16,6 +16,7 @@ export interface Node {
 }
 
 interface Status {
+  applied_index?: string;
   state: string;
   nodes: { id: string; voter: boolean; reachable: boolean }[];
   /** Only with several shards. */

@@ -87,6 +87,7 @@ async function compare(bed: TestBed, setups: Setups, concurrency: number): Promi
   const { seconds, runs, say } = bed.options;
   const jobs = jobsPerSecond * seconds;
   for (const setup of setups) await turn(setup, jobs * warmUpTurns, concurrency);
+  const entriesBefore = await Promise.all(setups.map(logEntries));
   const busiestUs: [number[], number[]] = [[], []];
   for (let pair = 0; pair < Math.max(pairsMin, runs); pair++) {
     const nodesUs: number[][] = [];
@@ -100,12 +101,21 @@ async function compare(bed: TestBed, setups: Setups, concurrency: number): Promi
   }
   const ratios = busiestUs[1].map((us, pair) => round((100 * us) / busiestUs[0][pair]));
   const [oneUs, threeUs] = busiestUs.map((turns) => Math.round(median(turns)));
+  const [oneEntries, threeEntries] = (await Promise.all(setups.map(logEntries))).map((entries, side) =>
+    round((entries - entriesBefore[side]) / (ratios.length * jobs * namespaceCount)),
+  );
   const note = [
     `${threeUs} against ${oneUs} µs a job`,
+    `${threeEntries} against ${oneEntries} log entries a job`,
     `${ratios.length} pairs of ${jobs * namespaceCount} jobs, 95 % interval ${medianInterval(ratios).join(" to ")} %`,
     `predicted for separate machines, not measured: ${Math.round(1e6 / threeUs)} against ${Math.round(1e6 / oneUs)} jobs/s`,
   ];
   return { value: median(ratios), errors: 0, note: note.join("; ") };
+}
+
+/** Returns how many log entries a node has applied in all shards. Every node pays for each of them. */
+async function logEntries({ members }: Setup): Promise<number> {
+  return Number((await statusOf(members[0]))?.applied_index);
 }
 
 /** Runs this many jobs in each namespace. Returns the CPU time of each node's main thread, in microseconds a job. */
