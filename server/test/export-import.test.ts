@@ -12,7 +12,7 @@ import type { Rest } from "./rest.js";
 /** Exports and imports do not use the search index. */
 const serve = (flags: Record<string, string> = {}) => serveWith({ "read-view": "false", ...flags });
 const unfinished = "?state=pending,active,retrying,scheduled";
-const allReads = Object.getPrototypeOf(Object.getPrototypeOf(Engine.prototype)) as Reads;
+const allReads = Object.getPrototypeOf(Engine.prototype) as Reads;
 const exported = async (rest: Rest) => await rest.get("admin/backup?format=json");
 const nested = (levels: number): unknown => JSON.parse("[".repeat(levels) + "]".repeat(levels));
 
