@@ -11,7 +11,7 @@ test("a worker outlives its token if it gets a new one, and ends if it does not"
   onTestFinished(() => server.stop());
   const tokenFor = (ms: number): Promise<string> => {
     const iat = Math.floor(server.now().getTime() / 1000);
-    return provider.token("worker", { role: "admin", iat, exp: iat + ms / 1000 });
+    return provider.token("worker", { corvo_role: "admin", iat, exp: iat + ms / 1000 });
   };
   const advance = async (ms: number): Promise<void> => {
     const headers = { "content-type": "application/json", authorization: `Bearer ${await tokenFor(2 * ms)}` };

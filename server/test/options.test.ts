@@ -83,6 +83,8 @@ describe("settings", () => {
         audiences: [],
         scopes: "openid profile email",
         groupClaim: "groups",
+        roleClaim: "",
+        namespaceClaim: "",
         groupRoles: {},
         defaultRole: "readonly",
         sessionMs: 8 * 3_600_000,

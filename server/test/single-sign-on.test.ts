@@ -97,10 +97,28 @@ describe("a token of the provider", () => {
     expect(await pause()).toBe(403);
   });
 
+  it("gets nothing from the generic claims role and namespace", async () => {
+    const token = bearer(await provider.token("mallory", { groups: ["acme"], role: "admin" }));
+    expect(await whoIs(token)).toMatchObject({ role: "worker", namespace: "acme" });
+    expect((await server.rest.post("auth/keys", { name: "mine", role: "admin" }, token)).status).toBe(403);
+    const elsewhere = bearer(await provider.token("mallory", { groups: ["ops"], namespace: "umbrella" }));
+    expect(await whoIs(elsewhere)).toMatchObject({ role: "operator", namespace: "default" });
+  });
+
+  it("takes role and namespace from the claims that flags name", async () => {
+    const { rest, stop } = await serve({ ...flags, "oidc-role-claim": "role", "oidc-namespace-claim": "tenant" });
+    const whoHas = async (claims: Record<string, unknown>) =>
+      (await rest.get("auth/whoami", bearer(await provider.token("bob", claims)))).json;
+    expect(await whoHas({ role: "operator", tenant: "acme" })).toMatchObject({ role: "operator", namespace: "acme" });
+    expect(await whoHas({ role: "admin", corvo_role: "worker" })).toMatchObject({ role: "worker" });
+    expect((await whoHas({ role: "admin", tenant: 4711 })).error).toContain("the claim tenant ");
+    await stop();
+  });
+
   it.each([
     ["corvo_namespace", ["acme"]],
     ["corvo_namespace", ""],
-    ["namespace", 4711],
+    ["corvo_namespace", 4711],
     ["corvo_role", ["worker"]],
     ["corvo_roles", [["worker"]]],
   ])("is refused if %s is %j, and does not get the rights of default", async (claim, value) => {
@@ -305,7 +323,7 @@ it("an operator changes the rights of people in its own namespace only", async (
   expect(await map({ ours: "worker@default" }, admin)).toBe(200);
   expect((await server.rest.post("settings/sso", {}, operator)).status).toBe(403); // the flags would apply again
   expect(await map({ ours: "worker" })).toBe(200);
-  const ofAcme = bearer(await provider.token("eve", { groups: ["ours"], namespace: "acme" }));
+  const ofAcme = bearer(await provider.token("eve", { groups: ["ours"], corvo_namespace: "acme" }));
   expect(await whoIs(ofAcme)).toMatchObject({ role: "worker", namespace: "default" });
 
   const roles = { root: "admin@default", a: "of-acme@acme", b: "of-all", c: "of-default@default" };

@@ -50,6 +50,19 @@ export const ssoFlags: readonly ServerFlag[] = [
       'roles of groups, for example admins=admin,mail=operator@acme, where acme is a namespace; or as JSON: {"admins":"admin"}',
   },
   {
+    name: "oidc-role-claim",
+    kind: "text",
+    default: "",
+    description:
+      "claim that names a person's role if the token has no corvo_role, for example role; it overrides the roles of groups",
+  },
+  {
+    name: "oidc-namespace-claim",
+    kind: "text",
+    default: "",
+    description: "claim that names a person's namespace if the token has no corvo_namespace, for example namespace",
+  },
+  {
     name: "oidc-default-role",
     kind: "text",
     default: "readonly",
@@ -105,6 +118,8 @@ export function resolveSso(values: Readonly<Record<string, string>>): SsoSetting
     audiences: splitList(values["oidc-audiences"]),
     scopes: values["oidc-scopes"],
     groupClaim: values["oidc-group-claim"],
+    roleClaim: values["oidc-role-claim"],
+    namespaceClaim: values["oidc-namespace-claim"],
     groupRoles: readGroupRoles(values["oidc-group-roles"]),
     defaultRole: values["oidc-default-role"] === "none" ? "" : values["oidc-default-role"],
     sessionMs: Number(values["oidc-session"]),

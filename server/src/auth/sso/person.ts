@@ -19,15 +19,18 @@ export function personOf({ issuer, subject, claims }: VerifiedToken, settings: S
   const name = [isUnverified ? "" : claims.email, claims.preferred_username, subject]
     .filter((one): one is string => typeof one === "string" && one !== "")[0]
     .slice(0, 255);
-  // Taken as absent, these would give the person `default`, or the roles of its groups. Providers use `role` for lists of their own.
-  for (const claim of ["corvo_namespace", "namespace", "corvo_role"])
+  // A claim with a generic name such as `role` may be meant for another application, so it counts only if a flag names it.
+  const namespaceClaims = ["corvo_namespace", settings.namespaceClaim].filter((claim) => claim !== "");
+  const roleClaims = ["corvo_role", settings.roleClaim].filter((claim) => claim !== "");
+  // Treating a malformed claim as absent would give the person the namespace `default`, or the roles of their groups.
+  for (const claim of [...namespaceClaims, ...roleClaims])
     if (claims[claim] === "" || typeof (claims[claim] ?? "") !== "string")
       throw new Error(`the claim ${claim} in the token of ${name} must be one text that is not empty, or absent`);
   if (![claims.corvo_roles ?? []].flat().every((one) => typeof one === "string" && one !== ""))
     throw new Error(`the claim corvo_roles in the token of ${name} must be a list of texts that are not empty`);
-  const namespace = first(claims, ["corvo_namespace", "namespace"]) ?? defaultNamespace;
+  const namespace = first(claims, namespaceClaims) ?? defaultNamespace;
   if (!namespacePattern.test(namespace)) throw new Error(`the token of ${name} names an invalid namespace`);
-  const role = first(claims, ["corvo_role", "role"]);
+  const role = first(claims, roleClaims);
   const own = [...(role === undefined ? [] : [role]), ...textsIn(claims.corvo_roles)];
   const groups = groupsIn(claims, settings.groupClaim);
   const roles = own.length > 0 ? { [namespace]: own } : rolesOfGroups(groups, settings, namespace);

@@ -17,6 +17,10 @@ export interface SsoSettings {
   scopes: string;
   /** Claim with the groups of a person, or its path, like `realm_access.roles`. */
   groupClaim: string;
+  /** A claim that counts like `corvo_role`. Empty: there is none. */
+  roleClaim: string;
+  /** A claim that counts like `corvo_namespace`. Empty: there is none. */
+  namespaceClaim: string;
   /** Roles by group. See `readGrant`. */
   groupRoles: Readonly<Record<string, readonly string[]>>;
   /** Role without a role of their own or of a group. Empty: these people are rejected. */
