@@ -4,7 +4,7 @@ import { dryRun } from "./dry-run.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
 import { reachLevel } from "./level.js";
-import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
+import { compactBytesMax, entryWorkMax, entryWorkOfEvent, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
 import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
@@ -12,6 +12,7 @@ import { restoreState } from "./snapshot/restore.js";
 import { type Holdings, holdingsOf, keepOwnPart, planSplit, reconcile, type SplitPlan } from "./snapshot/split.js";
 import { type Command, textOf } from "./state/command.js";
 import { workOfCommand } from "./state/command-work.js";
+import { rememberedBytesMax } from "./state/memory-share.js";
 import { tooManyNamespaces } from "./state/resolve.js";
 import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
@@ -32,6 +33,7 @@ import { addFollowersOfSweep, runContinuations } from "./transitions/run-continu
 import { run } from "./verbs.js";
 import { badMessage } from "./worker/enqueue.js";
 import { idleFrame } from "./worker/lifecycle.js";
+import { packFetch, RememberedFetch } from "./worker/remembered-fetch.js";
 import { RepeatedFetches } from "./worker/repeated-fetches.js";
 import { RequestKeys, reused } from "./worker/request-ids.js";
 import { type Rest, restOf, stoppedAfter } from "./worker/unfinished.js";
@@ -120,11 +122,13 @@ export class Engine extends Reads {
     s.counters.advance(s.logTimeMs, s.queueBySerial);
     s.remembered.forget(s.logTimeMs, forgetMax);
     for (let i = 0; i < forgetMax && s.locks.expiries.nextMs <= s.logTimeMs; i++) s.locks.remove(s.locks.expiries.next);
+    const rememberedBefore = s.remembered.used;
     for (let i = 0; i < reader.count; i++) {
       this.applyCommand(i, servingBeforeMs, sink);
       s.outbox.flush();
     }
     s.memo.clear();
+    s.remembered.shrinkTo(rememberedBytesMax(s), forgetMax + 2 * (s.remembered.used - rememberedBefore));
     s.counters.trim(s.queueBySerial);
     s.garbage.sweep(s, sweepJobsMax);
     addFollowersOfSweep(s);
@@ -230,7 +234,8 @@ export class Engine extends Reads {
     }
     if (refusal !== undefined) return refusal;
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
-    if (remember && !empty) memory.keep(s, one.buf, one.requestHashStart);
+    if (remember && !empty)
+      memory.keep(s, one.buf, one.requestHashStart, fetches(one.verb) ? packFetch(s) : s.out.view());
     return s.out.view();
   }
 
@@ -238,9 +243,14 @@ export class Engine extends Reads {
   private repeat(c: Command, known: number): Uint8Array | Refusal {
     const s = this.state;
     const answer = s.remembered.answer(known);
-    s.memo.stoppedAfter = stoppedAfter(c, answer);
-    if (!s.answering || !fetches(c.verb)) return answer;
-    return this.repeated.refusal(s.tenant.namespace, s.events.actor, answer.length, s.logTimeMs) ?? answer;
+    const fetch = fetches(c.verb) ? new RememberedFetch(answer) : undefined;
+    s.memo.stoppedAfter = stoppedAfter(c, fetch?.rest ?? answer);
+    if (fetch === undefined) return answer;
+    this.work += fetch.jobs * entryWorkOfEvent;
+    if (!s.answering) return fetch.rest;
+    const { rows, bytes } = fetch.stillLeased(s);
+    const refusal = this.repeated.refusal(s.tenant.namespace, s.events.actor, answer.length + bytes, s.logTimeMs);
+    return refusal ?? fetch.write(s, c.verb, rows);
   }
 
   /** Highest engine level of the entries that were applied. */

@@ -21,6 +21,14 @@ export function memoryRefusal(s: State, namespace: number, freeBytes = s.freeByt
   );
 }
 
+/** Enough for the request IDs of the last 30,000 requests or so, which can then be retried however full the memory is. */
+const rememberedBytesMin = 4 * 1024 * 1024;
+
+/** The memory that remembered requests may keep. While memory is short, they give way to jobs, down to a quarter of the limit. */
+export function rememberedBytesMax({ memory, freeBytes }: State): number {
+  return Math.max(rememberedBytesMin, (memory.total + freeBytes) / 3);
+}
+
 /** While memory is short, only texts of live jobs up to this size may grow: no more than the job takes without them. */
 const smallTextBytes = 256;
 

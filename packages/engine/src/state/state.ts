@@ -182,6 +182,8 @@ export class State implements TextOwners {
   answering = false;
   /** Number of jobs leased by the current command. */
   granted = 0;
+  /** The sequences of those jobs, and the part of `out` that contains them. */
+  readonly grants = { seqs: new Float64Array(limits.itemsMax), start: 0, end: 0 };
   /** Sequence and creation time of the job that `findJob` last looked for. */
   foundSeq = 0;
   foundCreatedMs = 0;

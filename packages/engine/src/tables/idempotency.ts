@@ -23,6 +23,9 @@ const ofNode = new TextEncoder().encode(nodeRequestIdPrefix);
 /** Above the numbers of all namespaces. */
 const sharesOfNodes = 65_536;
 
+/** The memory of an entry beside its text: its row, the header of the text, and its place in the index. */
+const entryOverheadBytes = 56;
+
 /** Size of the hash of a request. */
 export const requestHashBytes = 16;
 
@@ -37,7 +40,7 @@ interface Share {
 /**
  * Requests that carried a request ID, with their answers. Text of an entry: key (verb, namespace, ID), hash of the request, answer.
  * An entry goes after `limits.requestIdKeepMs` of log time. When there are more than `limits.requestIdsMax`, or their texts are more than
- * `limits.requestIdBytesKept` (the answer to a fetch holds payloads), the oldest of the share that takes most goes: so no namespace pushes
+ * `limits.requestIdBytesKept`, the oldest of the share that takes most goes: so no namespace pushes
  * out what others need, and no node what clients need.
  * Invariant: `text` 0 means that the row is free.
  */
@@ -164,6 +167,12 @@ export class IdempotencyTable extends Pages {
   forget(nowMs: number, max: number): void {
     for (let i = 0; i < max && this.oldest !== -1 && this.atMs(this.oldest) + limits.requestIdKeepMs < nowMs; i++)
       this.forgetEntry(this.oldest);
+  }
+
+  /** Removes up to `max` entries before their time, as long as the table takes more than `bytesMax`. */
+  shrinkTo(bytesMax: number, max: number): void {
+    for (let i = 0; i < max && this.textBytes + this.used * entryOverheadBytes > bytesMax; i++)
+      this.forgetEntry(this.largestShare().oldest);
   }
 
   /** Forgets the entries of all namespaces that are not accepted. */

@@ -69,11 +69,14 @@ export function fetch(s: State, c: Command): Refusal | undefined {
   const r = single.read(c.buf, c.start, c.end);
   const refusal = checkFetcher(r) ?? overBudget(s, r);
   if (refusal !== undefined) return refusal;
-  grant(s, r, 1, (row) => {
-    putBool(s.out, FetchResponseTag.found, true);
-    writeLeased(s, row, nextNumber);
-  });
+  grant(s, r, 1, (row) => writeFetchResponse(s, row));
   return undefined;
+}
+
+/** Writes a FetchResponse with a leased job. */
+export function writeFetchResponse(s: State, row: number): void {
+  putBool(s.out, FetchResponseTag.found, true);
+  writeLeased(s, row, nextNumber);
 }
 
 /** Leases up to `count` jobs, queue by queue in the order of the request. */
@@ -117,7 +120,8 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
   let worker: Worker | undefined;
   const budgets = hasBudgets(s);
   let holds = budgetJobsMax;
-  const { memo } = s;
+  const { memo, grants } = s;
+  grants.start = s.out.pos;
   for (let i = 0; i < r.queuesCount && s.granted < countMax && memo.leasedBytes < fetchBytesMax; i++) {
     const queue = findQueue(s, r.buf, r.queuesStart[i], r.queuesEnd[i]);
     if (queue === undefined) continue;
@@ -140,9 +144,10 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
       if (worker === undefined && r.workerIdEnd + r.hostnameEnd > 0) worker = registered(s, r, queue.namespace);
       const row = headOf(queue);
       lease(s, row, queue, leaseMs, worker);
-      s.granted++;
+      grants.seqs[s.granted++] = s.jobs.seq(row);
       memo.leasedBytes += textBytes(s, row);
       if (s.answering) write(row);
+      grants.end = s.out.pos;
     }
   }
 }

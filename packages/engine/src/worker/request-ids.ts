@@ -24,7 +24,7 @@ function makeKey(verb: number, namespace: number, buf: Uint8Array, start: number
 /**
  * Requests with an ID: a request with the same ID and content within an hour gets the first response again. IDs count
  * per verb and namespace. Only successes are remembered: a refused request changed nothing and can be tried again, like
- * a fetch that found no job.
+ * a fetch that found no job. For the jobs of a fetch, see `remembered-fetch.ts`.
  */
 export class RequestKeys {
   private keyBytes = 0;
@@ -44,16 +44,16 @@ export class RequestKeys {
     return s.remembered.find(this.kept, this.keyBytes);
   }
 
-  keep(s: State, hashBuf: Uint8Array, hashStart: number): void {
+  keep(s: State, hashBuf: Uint8Array, hashStart: number, response: Uint8Array): void {
     s.remembered.add(
       s.tenant.namespace,
       this.kept,
       this.keyBytes,
       hashBuf,
       hashStart,
-      s.out.buf,
+      response,
       0,
-      s.out.pos,
+      response.length,
       s.logTimeMs,
     );
     s.hash.mix(Hashed.answerKept, s.appliedIndex, s.out.pos);

@@ -1,13 +1,15 @@
 import { holdForBudget, mustHold } from "./budgets.js";
-import type { FetchFrom, Grant } from "./command.js";
+import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
 import { leaseMsDefault } from "./lease.js";
-import { head, open, type State } from "./state.js";
+import { head, type Job, open, type State } from "./state.js";
 
 /** Workers of two namespaces are different, also if they have the same name. */
 export function workerKey(id: string, queue: string): string {
-  return JSON.stringify([queue.includes("::") ? queue.split("::")[0] : "", id]);
+  return JSON.stringify([namespaceOf(queue), id]);
 }
+
+const namespaceOf = (queue: string): string => (queue.includes("::") ? queue.split("::")[0] : "");
 
 /** `jobs.md` §4: queues in the order of the request; within a queue the oldest job of the highest priority. */
 export function grant(state: State, from: FetchFrom, countMax: number): Grant[] {
@@ -41,22 +43,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       job.iterationEndsServingMs = timeoutMs > 0 ? state.servingMs + timeoutMs : undefined;
       job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
       if (queue.rateLimit > 0) queue.grantsMs.push(state.nowMs);
-      const { id, payload, attempt, maxRetries, checkpoint, tags, fence } = job;
-      const agent = job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
-      grants.push({
-        note: job.note,
-        releases: job.releases,
-        jobId: id,
-        queue: name,
-        payload,
-        attempt,
-        maxRetries,
-        leaseSeconds,
-        checkpoint,
-        tags,
-        agent,
-        fence,
-      });
+      grants.push(grantOf(job));
     }
   }
   // A worker without a name is not recorded.
@@ -72,4 +59,37 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
     });
   }
   return grants;
+}
+
+function grantOf(job: Job): Grant {
+  const { id, queue, payload, attempt, maxRetries, checkpoint, tags, fence, note, releases } = job;
+  const agent = job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
+  const leaseSeconds = job.leaseMs / 1_000;
+  return {
+    note,
+    releases,
+    jobId: id,
+    queue,
+    payload,
+    attempt,
+    maxRetries,
+    leaseSeconds,
+    checkpoint,
+    tags,
+    agent,
+    fence,
+  };
+}
+
+/** The outcome of a retried request. A fetch returns the jobs that still have its leases, as they are now. */
+export function repeated(state: State, first: Outcome): Outcome {
+  const stillLeased = (grants: readonly Grant[]): Grant[] =>
+    grants.flatMap(({ jobId, fence }) => {
+      const job = state.jobs.get(jobId);
+      if (job?.state !== "active" || job.fence !== fence) return [];
+      return state.allNamespaces || namespaceOf(job.queue) === state.namespace ? [grantOf(job)] : [];
+    });
+  if (first.kind === "fetched") return { ...first, job: stillLeased(first.job ? [first.job] : [])[0] };
+  if (first.kind === "fetchedBatch" || first.kind === "frame") return { ...first, jobs: stillLeased(first.jobs) };
+  return first;
 }

@@ -17,6 +17,7 @@ import type {
   ScheduleRecord,
   WorkerRecord,
 } from "./command.js";
+import { repeated } from "./grant.js";
 import { changePriority, jobVerb, move, queueVerb, setConcurrency, setThrottle } from "./operator-verbs.js";
 import {
   applySlots,
@@ -99,7 +100,7 @@ export class Model {
     const known = this.state.recall(this.state.requests, key);
     if (known && known.hash !== requestId.hash)
       return { kind: "refused", code: "invalid_argument", reason: "REQUEST_ID_REUSED" };
-    if (known) return known.answer;
+    if (known) return repeated(this.state, known.answer);
     const outcome = this.#complete(command);
     const empty =
       outcome.kind === "refused" ||
