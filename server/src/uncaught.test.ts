@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { isConnectionError } from "./uncaught.js";
 
@@ -24,4 +25,15 @@ it("knows the errors of connections by their codes", () => {
     "text",
   ])
     expect(isConnectionError(cause)).toBe(false);
+});
+
+it("logs the rejection of a detached task and goes on, but exits after any other one", () => {
+  const program = `
+    const { detach, onUncaught } = await import(${JSON.stringify(new URL("uncaught.ts", import.meta.url))});
+    onUncaught({ error: (message, { task, error }) => console.log(message, task, error.message) }, () => {});
+    detach("counting", Promise.reject(new Error("first")));
+    setImmediate(() => Promise.reject(new Error("second")));`;
+  const { status, stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
+  expect(stdout).toBe("a background task failed counting first\nuncaught exception; exiting undefined second\n");
+  expect(status).toBe(1);
 });

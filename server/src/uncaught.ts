@@ -1,3 +1,4 @@
+// Decides which unexpected errors end the process. By default all of them do, because its state is then unknown.
 import type { Log } from "./log.js";
 
 /**
@@ -10,14 +11,31 @@ export function isConnectionError(cause: unknown): boolean {
   return ofConnections.test(String((cause as { code?: unknown } | undefined)?.code));
 }
 
+/** The rejection of a promise that was passed to `detach`. */
+class BackgroundTaskFailed extends Error {
+  override name = "BackgroundTaskFailed";
+}
+
+/**
+ * Lets a promise run without waiting for it. If it rejects, the error is logged and the server keeps running, whereas in
+ * a test it is an unhandled rejection. Code that talks to other nodes must use this instead of `void`, which the linter
+ * enforces, so that nothing a peer sends can end the process. `task` describes the work for the log.
+ */
+export function detach(task: string, work: Promise<unknown> | undefined): void {
+  work?.catch((cause) => {
+    throw new BackgroundTaskFailed(task, { cause });
+  });
+}
+
 /**
  * Handles exceptions outside the guards of connections, for example from callbacks of Node itself. Those of a
- * connection are reported, and the process continues. After any other one the state of the process is unknown, so it
- * exits.
+ * connection or a detached task are reported, and the process continues. After any other one, it exits.
  */
 export function onUncaught(log: Log, connectionFailed: (cause: unknown) => void): void {
   process.on("uncaughtException", (cause) => {
     if (isConnectionError(cause)) return connectionFailed(cause);
+    if (cause instanceof BackgroundTaskFailed)
+      return log.error("a background task failed", { task: cause.message, error: cause.cause as Error });
     log.error("uncaught exception; exiting", { error: cause });
     process.exit(1);
   });

@@ -2,6 +2,7 @@ import type { Clock, Random } from "@corvo/protocol";
 import { getU64, setU64 } from "./layout.js";
 
 const contextBytes = 24;
+const counterAt = 16;
 
 interface PendingRead {
   /** Known after a majority has confirmed the leader. */
@@ -25,7 +26,7 @@ export class Reads {
     readonly clock: Clock,
   ) {
     setU64(new DataView(this.#prefix.buffer), 0, id);
-    random.fill(this.#prefix.subarray(8, 16));
+    random.fill(this.#prefix.subarray(8, counterAt));
   }
 
   /**
@@ -35,7 +36,7 @@ export class Reads {
   start(timeoutMs: number, ask: (context: Uint8Array) => void): Promise<number | undefined> {
     const number = ++this.#counter;
     const context = this.#prefix.slice();
-    setU64(new DataView(context.buffer), 16, number);
+    setU64(new DataView(context.buffer), counterAt, number);
     return new Promise((resolve) => {
       const cancel = this.clock.after(timeoutMs, () => this.#end(number, undefined));
       this.#pending.set(number, { resolve, cancel });
@@ -44,8 +45,10 @@ export class Reads {
   }
 
   confirmed(context: Uint8Array, index: number): void {
-    if (context.length !== contextBytes) return;
-    const pending = this.#pending.get(getU64(new DataView(context.buffer, context.byteOffset), 16));
+    // The counter begins anew at each start, so a delayed confirmation from before a restart can have a current number.
+    const isOwn = context.subarray(0, counterAt).every((byte, at) => byte === this.#prefix[at]);
+    if (context.length !== contextBytes || !isOwn) return;
+    const pending = this.#pending.get(getU64(new DataView(context.buffer, context.byteOffset), counterAt));
     if (pending !== undefined) pending.index = index;
   }
 

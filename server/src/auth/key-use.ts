@@ -3,6 +3,7 @@ import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js
 import { isRefusal, Verb } from "@corvo/protocol";
 import { internalCommand } from "@corvo/replica";
 import type { CommandRelay } from "../cluster/relay.js";
+import { detach } from "../uncaught.js";
 import type { Directory } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 
@@ -19,7 +20,8 @@ function submit(used: readonly Identity[], relay: Pick<CommandRelay, "call">): v
   for (const identity of used) identity.used = false;
   const w = new Writer();
   encodeKeysUsedCommand(w, { keyHashes: used.map((identity) => identity.keyHash) });
-  void relay.call(internalCommand(Verb.KEYS_USED, w.copy())).then((outcome) => {
+  const recorded = relay.call(internalCommand(Verb.KEYS_USED, w.copy())).then((outcome) => {
     if (isRefusal(outcome)) for (const identity of used) identity.used = true; // recorded the next time
   });
+  detach("recording the use of keys", recorded);
 }

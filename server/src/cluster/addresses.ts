@@ -5,7 +5,9 @@ import { repeat } from "@corvo/protocol";
 import type { Member } from "@corvo/replica";
 import { addressOfShard } from "../shards/directory.js";
 import type { ServerOptions } from "../startup/options.js";
+import { detach } from "../uncaught.js";
 import { clientCertificates } from "./join.js";
+import { addressesIn } from "./peer-input.js";
 
 const askMs = 2000;
 
@@ -29,7 +31,8 @@ export class Addresses {
 
   constructor(private readonly given: AddressesOptions) {
     this.stop = repeat(given.options.clock, askMs, () => {
-      if (!given.hasLeader()) for (const url of given.options.cluster.join) void this.ask(url);
+      if (given.hasLeader()) return;
+      for (const url of given.options.cluster.join) detach("asking for the addresses of nodes", this.ask(url));
     });
   }
 
@@ -47,20 +50,15 @@ export class Addresses {
   }
 
   private async ask(url: string): Promise<void> {
-    const { nodes = [] } = await statusOf(url, this.given.options).catch(() => ({ nodes: [] }));
+    const addresses = addressesIn(await statusOf(url, this.given.options).catch(() => undefined));
     for (const { id, name } of this.given.members()) {
-      const there = nodes.find((node) => node.id === name);
-      if (there !== undefined && !this.given.isConnected(id))
-        this.found(id, addressOfShard(there.address, this.given.shard));
+      const there = addresses.get(name);
+      if (there !== undefined && !this.given.isConnected(id)) this.found(id, addressOfShard(there, this.given.shard));
     }
   }
 }
 
-interface Status {
-  nodes?: { id: string; address: string }[];
-}
-
-function statusOf(url: string, options: ServerOptions): Promise<Status> {
+function statusOf(url: string, options: ServerOptions): Promise<unknown> {
   const { credential } = options.cluster;
   const isSecure = url.startsWith("https:");
   return new Promise((resolve, reject) => {
@@ -71,6 +69,6 @@ function statusOf(url: string, options: ServerOptions): Promise<Status> {
     });
     call.once("timeout", () => call.destroy(new Error("no answer")));
     call.once("error", reject);
-    call.once("response", (response) => resolve(json(response) as Promise<Status>));
+    call.once("response", (response) => resolve(json(response)));
   });
 }

@@ -5,10 +5,11 @@ import type { MemberFacts } from "@corvo/replica";
 import { RpcError, refused } from "@corvo/transport";
 import { toRpcError } from "../rpc/context.js";
 import { addressOfShard } from "../shards/directory.js";
-import { type Adoption, adopt } from "./adopt.js";
+import { adopt } from "./adopt.js";
 import { addressesWithout } from "./cluster-file.js";
 import { addMember } from "./in-all-shards.js";
 import type { Membership } from "./membership.js";
+import type { Introduction } from "./peer-input.js";
 import { probe } from "./probe.js";
 
 /**
@@ -43,7 +44,7 @@ export async function admit(
  * What a new member must know from its first moment: if its data are damaged, it asks the others for theirs. So does this node, which must
  * have noted the new one before that can be all that is left.
  */
-async function introduction({ members, kept, keyForNew }: Membership, added: MemberFacts): Promise<Adoption> {
+async function introduction({ members, kept, keyForNew }: Membership, added: MemberFacts): Promise<Introduction> {
   const all = members.all();
   await kept.noteMembers(all);
   const { clusterId, founders } = kept.content;

@@ -8,6 +8,7 @@ import { joinHostPort } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
 import type { ClusterFile } from "./cluster-file.js";
 import { defaultClientUrl, programOf, randomMemberId } from "./new-member.js";
+import { checkedIntroduction, checkedMember, type Introduction } from "./peer-input.js";
 
 const protocol = "corvo-adopt";
 const answerMsMax = 10_000;
@@ -18,9 +19,6 @@ const lineCharsMax = 4096;
  */
 const wellKnownKey = createHash("sha256").update("a corvo node without a cluster").digest();
 const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluster.keys : [wellKnownKey]);
-
-/** What the leader tells the node that it has added. */
-export type Adoption = Required<Pick<ClusterFile, "clusterId" | "founders" | "key" | "others">>;
 
 /** What a waiting node says about itself. `shards` undefined: it has one. */
 type WaitingNode = MemberFacts & { shards?: number };
@@ -44,7 +42,7 @@ export async function waitToBeAdded(
         const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
         const node = { id: member, name: options.nodeId, peerAddress, clientUrl, ...programOf(options) };
         socket.write(line({ ...node, shards: options.shards } satisfies WaitingNode));
-        resolve({ ...(JSON.parse(await readLine()) as Adoption), member, peerAddress });
+        resolve({ ...checkedIntroduction(JSON.parse(await readLine())), member, peerAddress });
         socket.end();
       } catch (cause) {
         log.warn("a member began to add this node and did not finish", { error: (cause as Error).message });
@@ -74,7 +72,7 @@ export async function waitToBeAdded(
 export async function adopt(
   address: string,
   options: ServerOptions,
-  add: (node: WaitingNode) => Promise<Adoption>,
+  add: (node: WaitingNode) => Promise<Introduction>,
 ): Promise<void> {
   const socket = new TlsLinks({ credentials: { keys: keysOf(options) } }).connect(address, protocol);
   if (socket === undefined) throw new Error("this is not an address like host:9000");
@@ -83,8 +81,8 @@ export async function adopt(
     await once(socket, "secureConnect").catch(explainHandshake);
     socket.write(line(address));
     const node = JSON.parse(await lineReader(socket)()) as WaitingNode;
-    const adoption = await add(node);
-    await new Promise<void>((resolve) => socket.end(line(adoption), resolve));
+    const introduction = await add({ ...checkedMember(node), shards: node.shards });
+    await new Promise<void>((resolve) => socket.end(line(introduction), resolve));
   } finally {
     socket.destroy();
   }

@@ -2,6 +2,7 @@ import type { Reads } from "@corvo/engine";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { OpenedReplica } from "@corvo/replica";
 import { ArchiveDamaged, type Storage } from "@corvo/storage";
+import { detach } from "../uncaught.js";
 
 /** A start checks only the end of the archive. The rest is read at this speed, so that requests do not notice it. */
 const bytesPerSecond = 32 * 1024 * 1024;
@@ -24,7 +25,7 @@ export class ArchiveCheck {
     private readonly onDamage: (cause: Error) => void,
     private readonly clock: Clock,
   ) {
-    void this.run();
+    detach("checking the archive", this.run());
   }
 
   stop(): void {

@@ -7,6 +7,7 @@ import type { OpenedReplica } from "@corvo/replica";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import { resetStream } from "@corvo/transport";
 import type { Log } from "../log.js";
+import { detach } from "../uncaught.js";
 import { decodeCopy, encodeCopy } from "./copy-format.js";
 import type { PeerHttp } from "./peer-http.js";
 
@@ -56,11 +57,12 @@ export class Copies {
       stream.on("error", () => {}); // the reader gets it, too
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      void this.hasRoom(headers).then((hasRoom) => {
-        if (hasRoom) return void this.receive(stream, received).finally(replaced);
+      const receiving = this.hasRoom(headers).then((hasRoom) => {
+        if (hasRoom) return this.receive(stream, received).finally(replaced);
         this.receives = false;
         if (!stream.destroyed) stream.respond({ ":status": 507 }, { endStream: true });
       });
+      detach("receiving a copy of the state", receiving);
     });
   }
 

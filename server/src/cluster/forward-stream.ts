@@ -9,6 +9,7 @@ import {
   refused,
   resetStream,
 } from "@corvo/transport";
+import { detach } from "../uncaught.js";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import type { CountForwarded } from "./forward-call.js";
@@ -29,7 +30,7 @@ export async function forwardStream(
   endOnlyWhenComplete(stream);
   res.once("close", () => resetStream(stream));
   stream.on("error", () => {}); // `close` follows
-  void send(req, stream);
+  detach("forwarding a stream", send(req, stream));
   const trailers = {};
   const answer = { headers: {}, trailers, parts: [], rest: stream };
   stream.on("trailers", (received) => Object.assign(trailers, received));

@@ -5,6 +5,7 @@ import { isRefusal, type Refusal, refuse, sleep } from "@corvo/protocol";
 import { type MemberFacts, type Members, notLeader } from "@corvo/replica";
 import { addressOfShard } from "../shards/directory.js";
 import type { Membership } from "./membership.js";
+import { checkedMember } from "./peer-input.js";
 
 const path = "/peer/members";
 const leaderMsMax = 10_000;
@@ -57,7 +58,7 @@ export function acceptChanges(http: Pick<Membership["http"], "on">, members: Mem
 }
 
 async function change(members: Members, wanted: Change): Promise<Outcome> {
-  if ("join" in wanted) return members.join(wanted.join);
+  if ("join" in wanted) return members.join(checkedMember(wanted.join));
   return (
     (await ("lead" in wanted ? handOver(members, wanted.lead) : members.remove(wanted.remove))) ?? { added: false }
   );

@@ -11,6 +11,7 @@ import type { ServerOptions } from "../startup/options.js";
 import { serverVersion } from "../version.js";
 import type { ClusterFile } from "./cluster-file.js";
 import { defaultClientUrl, programOf, randomMemberId } from "./new-member.js";
+import { checkedIntroduction, type Introduction } from "./peer-input.js";
 import { answerProbes } from "./probe.js";
 
 /** So long a node tries to reach the cluster. */
@@ -29,7 +30,7 @@ export class JoinRefused extends Error {
 interface Joined {
   added: boolean;
   cluster_id: string;
-  founders: readonly (string | number)[];
+  founders?: readonly (string | number)[];
   cluster_key?: string;
   peer_addresses?: readonly string[];
 }
@@ -65,7 +66,7 @@ export async function joinCluster(
       for (const target of targets) {
         const answer = await ask(target, { options, member, key, port }, signal).catch((cause: Error) => cause);
         signal.throwIfAborted();
-        if (!(answer instanceof Error) && answer.status === 200) return fileOf(answer, member, options);
+        if (!(answer instanceof Error) && answer.status === 200) return fileOf(target, answer, member, options);
         const why = answer instanceof Error ? reasonOf(answer) : refusalIn(answer.text);
         if (!(answer instanceof Error) && isFinal(answer, patienceMs - (untilMs - clock.monotonicMs())))
           throw new JoinRefused(`${target}: ${why}`);
@@ -88,12 +89,30 @@ const isFinal = ({ status, text }: Answer, sinceMs: number): boolean =>
 /** The runbook tells operators to look for this code. */
 const otherShards = "SHARD_COUNT_MISMATCH";
 
-function fileOf({ text, peerAddress }: Answer, member: number, { cluster }: ServerOptions): ClusterFile {
-  const { cluster_id, founders, cluster_key = "", peer_addresses: others } = JSON.parse(text) as Joined;
-  if (cluster_key === "" && cluster.keys.length === 0)
+function fileOf(
+  target: string,
+  { text, peerAddress }: Answer,
+  member: number,
+  { cluster }: ServerOptions,
+): ClusterFile {
+  const introduction = introductionIn(target, text);
+  if (introduction.key === "" && cluster.keys.length === 0)
     throw new JoinRefused("the members have their key from --cluster-key; start this node with the same key");
-  const key = cluster.keys.length > 0 ? "" : cluster_key;
-  return { clusterId: cluster_id, member, founders: founders.map(Number), key, peerAddress, others };
+  return { ...introduction, member, key: cluster.keys.length > 0 ? "" : introduction.key, peerAddress };
+}
+
+function introductionIn(target: string, text: string): Introduction {
+  try {
+    const {
+      cluster_id: clusterId,
+      founders,
+      cluster_key: key = "",
+      peer_addresses: others = [],
+    } = JSON.parse(text) as Joined;
+    return checkedIntroduction({ clusterId, founders: founders?.map(Number), key, others });
+  } catch (cause) {
+    throw new JoinRefused(`${target} does not respond like a Corvo node (${(cause as Error).message}); check --join`);
+  }
 }
 
 interface Asking {

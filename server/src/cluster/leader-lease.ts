@@ -1,4 +1,5 @@
 import type { Clock } from "@corvo/protocol";
+import { detach } from "../uncaught.js";
 
 export interface LeaseTimes {
   /** How long a confirmation holds, counted from its question. */
@@ -51,6 +52,6 @@ export class LeaderLease {
 
   #renew(): void {
     this.#cancel = this.clock.after(this.times.renewMs, () => this.#renew());
-    void this.ask(roundMsMax);
+    detach("confirming the leader", this.ask(roundMsMax));
   }
 }

@@ -14,6 +14,7 @@ import type { Log } from "../log.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
 import { freeBytesOf } from "../startup/free-space.js";
 import type { ServerOptions } from "../startup/options.js";
+import { detach } from "../uncaught.js";
 import { Addresses } from "./addresses.js";
 import { ArchiveCheck } from "./archive-check.js";
 import type { Cluster } from "./cluster.js";
@@ -29,6 +30,7 @@ import { Mender } from "./mender.js";
 import { defaultClientUrl, factsOf, programOf } from "./new-member.js";
 import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
+import { isPeerAddress } from "./peer-input.js";
 import { readmit } from "./readmit.js";
 import { deleteFormerData } from "./rejoin.js";
 import { SharedPoll } from "./shared-poll.js";
@@ -197,7 +199,7 @@ export class Membership implements Cluster {
   /** Raft needs a copy of the state for another member. */
   readonly snapshotWanted = (wanted: SnapshotWanted): void => {
     const to = this.known?.all().find(({ id }) => id === wanted.to);
-    void this.copies?.send(wanted, to?.peerAddress);
+    detach("sending a copy of the state", this.copies?.send(wanted, to?.peerAddress));
   };
 
   /** Connects with the others. Opens the peer port if there are any, or if its flag was given. */
@@ -330,7 +332,7 @@ export class Membership implements Cluster {
   private resign(to: number, reason: string): void {
     const name = this.members.all().find(({ id }) => id === to)?.name;
     this.log.warn("this node should not lead; handing leadership over", { to: name, reason });
-    void this.members.handOver(name);
+    detach("handing leadership over", this.members.handOver(name));
   }
 
   async close(): Promise<void> {
@@ -366,6 +368,7 @@ export class Membership implements Cluster {
       return this.opened?.replica.stopNow(cause);
     }
     this.kept.keysAccepted(this.options.cluster.keys);
+    if (!isPeerAddress(hello.peerAddress)) return; // the address that is known stays in use
     this.known?.announce(factsOf(hello));
     this.addresses.found(Number(hello.sender), hello.peerAddress);
   }

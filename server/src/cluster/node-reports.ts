@@ -5,6 +5,7 @@ import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { RecentTimes } from "../metrics/recent-times.js";
 import { timestamp } from "../rpc/messages.js";
+import { detach } from "../uncaught.js";
 
 const rateSpanMs = 10_000;
 const diskEveryMs = 10_000;
@@ -154,7 +155,7 @@ export class NodeReports {
   /** The same about this node. Call it regularly, because it also measures. */
   ofSelf(appliedIndex: number, nowMs: number): NodeFacts {
     this.ownPace.seen(appliedIndex, nowMs);
-    if (nowMs - this.disk.atMs > diskEveryMs) void this.readDisk(nowMs);
+    if (nowMs - this.disk.atMs > diskEveryMs) detach("measuring the free disk space", this.readDisk(nowMs));
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));

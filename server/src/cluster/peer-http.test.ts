@@ -101,6 +101,14 @@ test("a ping measures the way to a member and back, and finds out that nobody an
   expect(await unanswered).toBeUndefined();
 });
 
+test("a ping on a connection that ends while it is being opened finds nobody", async () => {
+  const [one, two] = [await member(), await member()];
+  const { connect } = one.links;
+  // The listener runs before the one of the HTTP/2 session.
+  one.links.connect = (...target) => connect.apply(one.links, target)?.once("secureConnect", () => one.http.close());
+  expect(await one.http.ping(two.address)).toBeUndefined();
+});
+
 const closed = (stream: Http2Stream) => new Promise((resolve) => stream.on("error", () => {}).once("close", resolve));
 
 /** Runs `disturb` while a request is open, which must then get its answer. */

@@ -102,11 +102,15 @@ export class PeerHttp {
     const { session } = this.#connectionTo(peerAddress);
     return await new Promise((resolve) => {
       const cancelTimer = this.#clock.after(pingIntervalMs, () => resolve(undefined));
-      const send = (): void =>
-        void session.ping((error, ms) => {
-          cancelTimer();
-          resolve(error ? undefined : ms);
-        });
+      const end = (ms?: number): void => {
+        cancelTimer();
+        resolve(ms);
+      };
+      const send = (): void => {
+        // Node also emits `connect` for a session that was destroyed while it connected, and a PING would then throw.
+        if (session.destroyed) end();
+        else session.ping((error, ms) => end(error ? undefined : ms));
+      };
       if (session.connecting) session.once("connect", send);
       else send();
     });

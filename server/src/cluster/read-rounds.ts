@@ -1,4 +1,5 @@
 import { type Clock, repeat } from "@corvo/protocol";
+import { detach } from "../uncaught.js";
 
 /** Time between two looks for reads whose callers have left. */
 const wantedCheckMs = 100;
@@ -24,7 +25,7 @@ export class ReadRounds {
   wait(isWanted = () => true): Promise<boolean> {
     return new Promise((end) => {
       this.#next.add({ isWanted, end });
-      if (!this.#isRunning) void this.#run();
+      if (!this.#isRunning) detach("confirming reads", this.#run());
     });
   }
 

@@ -3,6 +3,7 @@ import type { ServerHttp2Stream } from "node:http2";
 import { isRefusal } from "@corvo/protocol";
 import type { MemberFacts, Members } from "@corvo/replica";
 import type { PeerHttp } from "./peer-http.js";
+import { checkedMember } from "./peer-input.js";
 
 const path = "/peer/rejoin";
 const textBytesMax = 64 * 1024;
@@ -34,7 +35,9 @@ export async function askToRejoin(http: PeerHttp, address: string, request: Rejo
   const stream = http.request(address, { ":method": "POST", ":path": path }, { endStream: false });
   stream.setTimeout(answerMsMax, () => stream.destroy(new Error("no answer")));
   stream.end(JSON.stringify(request));
-  return JSON.parse(await textOf(stream)) as RejoinAnswer;
+  const answer = JSON.parse(await textOf(stream)) as RejoinAnswer | null;
+  if (typeof answer?.accepted !== "boolean") throw new Error(`${address} sent an invalid response`);
+  return answer;
 }
 
 /** Answers such requests of this cluster. `accepted`: called for each that the leader has accepted. */
@@ -64,7 +67,7 @@ async function decide(
   members: Pick<Members, "rejoin" | "leader">,
   { former, member }: RejoinRequest,
 ): Promise<RejoinAnswer> {
-  const refusal = await members.rejoin(former, member);
+  const refusal = await members.rejoin(former, checkedMember(member));
   if (!isRefusal(refusal)) return { accepted: true, leads: true, reason: "" };
   const { reason, message } = refusal;
   if (reason === "NOT_LEADER") {

@@ -32,7 +32,9 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
   const memberIn = (shard: number) => member && { port: member.port, known: member.found[shard] };
   const opened = Array.from({ length: options.shards }, (_, shard) => new ShardOpener(around(shard), core));
   const [first, ...others] = opened;
-  const close = async (): Promise<void> => void (await all(opened.map((one) => one.close())));
+  const close = async (): Promise<void> => {
+    await all(opened.map((one) => one.close()));
+  };
   try {
     // The first shard is created before the others, and none writes an entry before all exist.
     const isEmpty = opened.map((_, shard) => hasNothing(given, shard));

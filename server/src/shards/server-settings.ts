@@ -7,6 +7,7 @@ import { internalCommand } from "@corvo/replica";
 import { ConfinedAdmin, principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
+import { detach } from "../uncaught.js";
 import { lagMsMax } from "./first-shard.js";
 import type { Shards } from "./open.js";
 import type { Shard } from "./shard.js";
@@ -56,10 +57,11 @@ export class ServerSettings {
     if (!shard.replica.serving || versionIn(shard) >= version || this.proposed.get(shard) === version) return;
     this.proposed.set(shard, version);
     const command = internalCommand(Verb.SERVER_SETTINGS, this.shards[0].replica.engine.serverSettings());
-    void shard.replica.call(command).then((outcome) => {
+    const copied = shard.replica.call(command).then((outcome) => {
       if (this.proposed.get(shard) === version) this.proposed.delete(shard);
       if (isRefusal(outcome) && shard.replica.serving) this.clock.after(retryMs, () => this.update(shard));
     });
+    detach("copying the server-wide settings", copied);
   }
 }
 

@@ -122,7 +122,9 @@ export class Shard {
         first = undefined;
         return (await piece).value;
       },
-      close: async () => void (await pieces.return(undefined)),
+      close: async () => {
+        await pieces.return(undefined);
+      },
     };
   }
 

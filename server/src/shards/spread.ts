@@ -7,6 +7,7 @@ import { moveLeader } from "../cluster/in-all-shards.js";
 import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
 import type { Closable } from "../startup/closers.js";
+import { detach } from "../uncaught.js";
 
 const checkMs = 1000;
 /** This many checks in a row must want a move, so that a short hiccup of a node moves nothing. */
@@ -26,8 +27,8 @@ export function spreadLeaders(memberships: readonly Membership[], log: Log, cloc
   const carryOut = async ({ shard, to }: Move): Promise<void> => {
     pausedUntilMs = Number.POSITIVE_INFINITY;
     const facts = { shard, from: memberships[shard].leader?.name, to };
-    const refusal = await moveLeader(memberships[shard], to);
-    pausedUntilMs = refusal?.reason === "TRANSFER_FAILED" ? clock.monotonicMs() + pauseAfterFailureMs : 0;
+    const refusal = await moveLeader(memberships[shard], to).finally(() => (pausedUntilMs = 0));
+    if (refusal?.reason === "TRANSFER_FAILED") pausedUntilMs = clock.monotonicMs() + pauseAfterFailureMs;
     if (refusal === undefined) log.info("moved the leader of a shard to spread the load", facts);
     else log.debug("the leader of a shard was not moved", { ...facts, reason: refusal.message });
   };
@@ -36,7 +37,7 @@ export function spreadLeaders(memberships: readonly Membership[], log: Log, cloc
     const [first] = memberships;
     const move = first.hasPeers && first.takesWrites ? nextMove(memberships.map(groupFacts)) : undefined;
     wanted = move === undefined ? 0 : wanted + 1;
-    if (move !== undefined && wanted >= checksInRow) void carryOut(move);
+    if (move !== undefined && wanted >= checksInRow) detach("moving the leader of a shard", carryOut(move));
   });
   return { close };
 }

@@ -9,6 +9,7 @@ import { Closers } from "../startup/closers.js";
 import type { ServerOptions } from "../startup/options.js";
 import { compileCore, startReplica } from "../startup/replica.js";
 import { openStoresOfShard } from "../startup/stores.js";
+import { detach } from "../uncaught.js";
 import { optionsOfShard } from "./directory.js";
 
 /** Usually the leader accepts a member with damaged data sooner. */
@@ -69,7 +70,7 @@ async function openVoter(
   if (known === undefined || mustRejoin(known, damaged) || !existsSync(join(options.dataDir, "identity"))) return;
   const stop = (cause: unknown): void => {
     log.warn("a shard votes no more while another one waits", { shard, error: (cause as Error).message });
-    void voter.close().catch(() => {});
+    voter.close().catch(() => {});
   };
   const stores = voter.add(await openStoresOfShard(options, { shard }, log, stop, known, () => {}));
   const membership = voter.add(await openMembership(known, stores, options, port, log, stop));
@@ -78,11 +79,12 @@ async function openVoter(
     stream.on("error", () => {});
     stream.respond({ ":status": misdirected }, { endStream: true });
   });
-  void membership.mustReopen.then(() => stop(new Error("it got a copy of the state")));
+  const reopened = membership.mustReopen.then(() => stop(new Error("it got a copy of the state")));
+  detach("closing a shard that only votes", reopened);
   const opened = await startReplica(stores, await compileCore(), options, log, stop, membership);
   voter.add({ close: opened.stop });
   const close = repeat(options.clock, handOverMs, () => {
-    if (membership.leads) void membership.members.handOver();
+    if (membership.leads) detach("handing leadership over", membership.members.handOver());
   });
   voter.add({ close });
 }

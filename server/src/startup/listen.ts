@@ -35,6 +35,7 @@ import type { Guard } from "../interceptors/authorize.js";
 import { publicRoutes } from "../methods.js";
 import { needsShard } from "../shards/methods.js";
 import { ShardPlacement } from "../shards/placement.js";
+import { detach } from "../uncaught.js";
 import type { Closable } from "./closers.js";
 import type { Observers } from "./observers.js";
 import { openPort } from "./open-port.js";
@@ -194,7 +195,8 @@ function otherRequests(
     waited: () => metrics.node.waits(),
     ended: (method, route, status, ms) => metrics.requestEnded(method, route, status, ms),
     maySaveAll: (who) => who === undefined || denied(who, saveAll) === undefined,
-    audit: (call, status, ms) => void guard.audit.add(call.principal as Principal, call, status, ms),
+    audit: (call, status, ms) =>
+      detach("adding an audit record", guard.audit.add(call.principal as Principal, call, status, ms)),
   });
   const http = httpHandler({
     ...group,

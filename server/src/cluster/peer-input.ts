@@ -1,0 +1,58 @@
+// Checks the JSON that other nodes send, before any of it reaches the log or the data directory. The sender may be a
+// node of another version, a node that has lost its data, or another program at the same address. Each function throws
+// an error that names the invalid field.
+import type { MemberFacts } from "@corvo/replica";
+import { checkPeerAddress } from "../startup/cluster-options.js";
+import type { ClusterFile } from "./cluster-file.js";
+
+/** What the leader tells a node that it has added to the cluster. */
+export type Introduction = Required<Pick<ClusterFile, "clusterId" | "founders" | "key" | "others">>;
+
+type Check = (value: unknown) => boolean;
+
+const isText = (value: unknown): value is string => typeof value === "string";
+const isPositive: Check = (value) => Number.isSafeInteger(value) && (value as number) > 0;
+
+export function isPeerAddress(value: unknown): value is string {
+  try {
+    checkPeerAddress(value as string);
+    return isText(value);
+  } catch {
+    return false;
+  }
+}
+
+/** Returns an object with only the fields that have a check. */
+function checked<T>(what: string, value: unknown, checks: Record<keyof T, Check>): T {
+  const fields = Object.entries<Check>(checks).map(([name, isValid]) => {
+    const field = (value as Record<string, unknown> | null)?.[name];
+    if (!isValid(field)) throw new Error(`the other side sent ${what} without a valid ${name}`);
+    return [name, field];
+  });
+  return Object.fromEntries(fields);
+}
+
+export const checkedMember = (value: unknown): MemberFacts =>
+  checked<MemberFacts>("a node", value, {
+    id: isPositive,
+    name: (name) => isText(name) && name !== "",
+    peerAddress: isPeerAddress,
+    clientUrl: isText,
+    version: isText,
+    engineLevelMax: isPositive,
+  });
+
+export const checkedIntroduction = (value: unknown): Introduction =>
+  checked<Introduction>("a cluster", value, {
+    clusterId: (id) => isText(id) && /^[0-9a-f]{32}$/.test(id),
+    founders: (ids) => Array.isArray(ids) && ids.length > 0 && ids.every(isPositive),
+    key: (key) => isText(key) && /^([0-9a-f]{64})?$/.test(key),
+    others: (addresses) => Array.isArray(addresses) && addresses.every(isText),
+  });
+
+/** Returns the peer addresses in a cluster status, by node name. A node without a peer port has none. It never throws. */
+export function addressesIn(status: unknown): Map<unknown, string> {
+  const nodes = (status as { nodes?: unknown } | null | undefined)?.nodes;
+  const listed: ({ id?: unknown; address?: unknown } | null)[] = Array.isArray(nodes) ? nodes : [];
+  return new Map(listed.flatMap((node) => (isPeerAddress(node?.address) ? [[node.id, node.address]] : [])));
+}
