@@ -170,6 +170,7 @@ export async function startServer(
     closers.add(startArtifactSweeps(groups));
     void early?.close();
     const { address, connectionFailed } = closers.add(await listen(groups, observers, restart, port));
+    for (const { replica, cluster } of groups) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
     void whenMustReopen(memberships).then(restart.request);
     warnIfShardsAreIdle(groups[0]);
     // A node that still waits for its copy of the state does not know the keys yet.

@@ -106,7 +106,8 @@ export async function serve(
     ...(clock instanceof ManualClock && { "stream-max-fps": "0" }),
     ...flags,
   };
-  const options = configure({ ...resolveServerOptions(given, env), levels, clock });
+  const pauseMsMin = clock instanceof ManualClock ? Number.POSITIVE_INFINITY : undefined;
+  const options = configure({ ...resolveServerOptions(given, env), levels, clock, pauseMsMin });
   let running: Promise<RunningServer> = startServer(options, log);
   let stopped: Promise<void> | undefined;
   // A shutdown gives open calls some time to finish, so a clock that stands still has to move while it lasts.

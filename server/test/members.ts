@@ -113,6 +113,7 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
   close.push(() => observers.close());
   const listening = await listen([{ ...group, cluster }], observers, new Restart(), undefined);
   close.push(() => listening.close());
+  group.replica.pauses.isReachable = () => true;
   const leave = async (): Promise<void> => {
     await peers.close();
     await http.close();

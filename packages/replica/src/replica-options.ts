@@ -31,6 +31,8 @@ export interface ReplicaOptions {
   diskPressure: () => boolean;
   /** Computes the slots of cron expressions. Without it, schedules with a cron expression do not run. */
   calendar?: Calendar;
+  /** A longer gap between two entries counts as a pause of the server. See `Pauses`. Default: 1.5 s. */
+  pauseMsMin?: number;
   /** Default: those of this program. */
   levels?: Levels;
   /** Storage, consensus or engine failed. The process must exit without responding to any caller. */

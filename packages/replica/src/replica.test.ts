@@ -297,3 +297,41 @@ test("commands that an entry leaves out are refused as not executed if this node
   expect(said).toEqual([...Array(8).fill("a 17"), "NOT_LEADER"]);
   expect(replica.pending).toBe(0);
 });
+
+/** A leader with a job whose lease lasts 12 s. `hold` runs before the replica is done with the entry that grants it. */
+function withLease(hold = (_: FakeClock): void => {}) {
+  const { clock, engine, lead, replica } = node();
+  lead();
+  clock.endTurn();
+  const submit = <S extends DescMessage>(verb: Verb, schema: S, request: MessageInitShape<S>): void =>
+    void replica.call({ ...pause("a"), verb, body: toBinary(schema, create(schema, request)) });
+  submit(Verb.ENQUEUE, EnqueueRequestSchema, { queue: "q" });
+  clock.endTurn();
+  submit(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], workerId: "w", count: 1, leaseDuration: 12 });
+  replica.onApplied = () => {
+    replica.onApplied = undefined;
+    hold(clock);
+  };
+  clock.endTurn();
+  const isLeasedAfter = (seconds: number): boolean => {
+    for (let second = 0; second < seconds; second++) {
+      clock.advance(1000);
+      clock.endTurn();
+    }
+    return engine.leasing;
+  };
+  return { replica, isLeasedAfter };
+}
+
+test("the time in which an entry is not committed does not count for leases", () => {
+  const { isLeasedAfter } = withLease((clock) => clock.advance(18_000));
+  expect([isLeasedAfter(11), isLeasedAfter(2)]).toEqual([true, false]);
+});
+
+test("the time in which callers cannot reach the leader does not count for leases", () => {
+  const { replica, isLeasedAfter } = withLease();
+  replica.pauses.isReachable = () => false;
+  expect(isLeasedAfter(30)).toBe(true);
+  replica.pauses.isReachable = () => true;
+  expect([isLeasedAfter(11), isLeasedAfter(2)]).toEqual([true, false]);
+});

@@ -12,11 +12,12 @@ import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
 import { FetchWaiters } from "./fetch-waiters.js";
-import { internalCommand, purgeBody } from "./internal-commands.js";
+import { internalCommand, leadershipBody, purgeBody } from "./internal-commands.js";
 import { Level } from "./level.js";
 import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
+import { Pauses } from "./pauses.js";
 import { decidedMs, newCounters, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
 import { Rests } from "./rests.js";
 import { StateHashes } from "./state-hashes.js";
@@ -39,6 +40,7 @@ export class Replica {
   /** The `memoryBytes` of this node's other shards together. They count against the same `memoryBytesMax`. */
   memoryElsewhere: () => number = () => 0;
   readonly level: Level;
+  readonly pauses: Pauses;
   readonly waiters: FetchWaiters;
   private readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
@@ -71,6 +73,7 @@ export class Replica {
   ) {
     const clock = options.logClock ?? new LogClock(options.clock);
     this.clock = clock;
+    this.pauses = new Pauses(options.pauseMsMin);
     this.inFlight = new InFlight(clock);
     this.hashes = new StateHashes(engine, options.stateHashEntries);
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
@@ -334,16 +337,31 @@ export class Replica {
       batch.add(undefined);
     }
     const stepMs = this.clock.stepMs();
-    const data = this.entry.finish(this.clock.nowMs() + stepMs, stepMs, this.capacity.scarceBytes);
+    const nowMs = this.clock.nowMs();
+    this.proposePause(this.raft, nowMs);
+    const data = this.entry.finish(nowMs + stepMs, stepMs, this.capacity.scarceBytes);
     failpoint("propose-before");
     const place = this.raft.propose(data);
     failpoint("propose-after");
     if (place) {
       this.clock.step(stepMs);
+      this.pauses.lastEntryMs = nowMs + stepMs;
       this.inFlight.push({ index: place.index, batch, term: place.term, sinceMs: this.gatheringSinceMs });
     } else batch.refuseAll(notLeader());
     this.fair.next(this.clock.monotonicMs(), (command, reply) => this.gather(command, reply));
     this.waits.check();
+  }
+
+  /** A pause gets an entry of its own, because it must come before the commands that have gathered during it. */
+  private proposePause(raft: RaftNode, nowMs: number): void {
+    // An entry in flight may grant a lease. The first entry of a leader has its own pause.
+    const mayLease = this.engine.leasing || this.inFlight.length > 0;
+    const pauseMs = mayLease && this.leadership.isConfirmed ? this.pauses.before(nowMs) : 0;
+    if (pauseMs <= 0) return;
+    const entry = new EntryWriter();
+    entry.start(nowMs, this.level.written);
+    entry.add(internalCommand(Verb.LEADERSHIP, leadershipBody(pauseMs)));
+    if (raft.propose(entry.finish())) this.pauses.lastEntryMs = nowMs;
   }
 
   private applyEntry(entry: CommittedEntry): void {

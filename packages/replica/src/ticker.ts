@@ -55,4 +55,4 @@ export class Ticker {
 }
 
 /** A restart extends leases by at most this time. */
-const markMs = 1000;
+export const markMs = 1000;

@@ -96,6 +96,8 @@ export interface ServerOptions {
   virtualClock?: VirtualClock;
   /** Engine levels of a later program, in tests. There is no flag for it. Undefined: those of this one. */
   levels?: Levels;
+  /** Tests that move the clock in long steps set it to infinity, so that a step is not taken for a pause of the server. */
+  pauseMsMin?: number;
 }
 
 /**

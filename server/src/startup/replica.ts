@@ -35,6 +35,7 @@ export async function startReplica(
     core,
     clock: membership?.clock ?? options.clock,
     logClock: options.virtualClock,
+    pauseMsMin: options.virtualClock ? Number.POSITIVE_INFINITY : options.pauseMsMin,
     random: nodeRandom,
     id: nodeId,
     members: membership?.file.founders ?? [nodeId],
@@ -69,6 +70,8 @@ export async function startReplica(
       }),
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),
   });
+  // Other shards and the search index may take long to open. Leases wait until the server listens.
+  opened.replica.pauses.isReachable = () => false;
   // The message of the runbook, for which operators search.
   if (opened.restoredFrom === undefined)
     log.info("recovery prep: no snapshot found; cleared local pebble state before raft replay", {

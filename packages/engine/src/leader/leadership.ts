@@ -6,7 +6,7 @@ import { Hashed } from "../tables/rolling-hash.js";
 const reader = new LeadershipCommandReader();
 
 /**
- * A node has become the leader. Time without a running server does not count for leases. `beforeMs` is the serving time
+ * A node has become the leader, or the leader has stalled. That time does not count for leases. `beforeMs` is the serving time
  * before this entry, which never decreases, whatever the command says.
  */
 export function leadership(s: State, c: Command, beforeMs: number): void {

@@ -27,7 +27,7 @@ export const bugs = {
   "copies without finished jobs": { seed: 1, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
   "lost commands reported as failed": { seed: 25, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
   "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
-  "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
+  "reads without a majority": { seed: 1, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 6, kinds: ["damage"], finding: /has acknowledged entry/ },
   "newest commit index written with old entries": { seed: 14, kinds: ["kill", "slowDisk"], finding: /were committed/ },
   "learners promoted early": { seed: 5, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
