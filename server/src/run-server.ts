@@ -5,7 +5,7 @@ import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
 import { MustReopen } from "./cluster/membership.js";
-import { mayHavePeers, mendAtStart } from "./cluster/place.js";
+import { mayHavePeers, mendAtStart, startsAlone } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
 import { openGroups } from "./group.js";
 import { whenAllIdle } from "./idle.js";
@@ -157,7 +157,8 @@ export async function startServer(
     await activateRestored(options, log);
     const isMember = await mayHavePeers(options);
     if (isMember) port ??= await openPort(options, log);
-    const early = port && isMember ? closers.add(answerEarly(port, options, log)) : undefined;
+    const early =
+      port && isMember ? closers.add(answerEarly(port, options, log, await startsAlone(options))) : undefined;
     const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
     const member = port && found && { port: port.address.port, found };
     const { shards } = closers.add(await openShards({ options, log, core, onFatal: failure.report, member }));

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { Health } from "@corvo/gen/health/v1/health_pb.js";
+import { ManualClock } from "@corvo/protocol";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { failedStart } from "../../../server/test/failed-start.js";
@@ -87,6 +88,18 @@ test.skipIf(outside === undefined)("the first node takes the address at which th
   // 127.0.0.1 would be another machine for some of them.
   const { message } = await failedStart({ ...(await flagsFor("third")), join: first.url }, temporaryDirectory());
   expect(message).toContain("other machines cannot reach node third at 127.0.0.1");
+});
+
+test("a single node with a peer port is alive while it starts, but not healthy until it accepts calls", async () => {
+  const flags = await nodeFlags("single");
+  const clock = new ManualClock();
+  const starting = serve(flags, temporaryDirectory(), { clock });
+  await clock.whenTimerIsSet(1500); // it listens for the nodes of a former cluster
+  const statusOf = async (path: string) => (await fetch(`http://${flags.bind}${path}`)).status;
+  expect([await statusOf("/livez"), await statusOf("/healthz")]).toEqual([200, 503]);
+  clock.advance(1500);
+  await until(async () => (await statusOf("/healthz")) === 200);
+  expect((await (await starting).rest.post("enqueue", { queue: "q" })).status).toBe(201);
 });
 
 test("a node that waits to join is alive and not ready, and refuses calls with the reason", async () => {

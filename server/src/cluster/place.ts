@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { DataDirectoryError, type Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
 import { optionsOfShard } from "../shards/directory.js";
-import type { EarlyAnswers } from "../startup/answer-early.js";
+import type { StartState } from "../startup/answer-early.js";
 import { isAnyHost, joinHostPort, parseBind } from "../startup/cluster-options.js";
 import { machineStart } from "../startup/log-end.js";
 import type { ServerOptions } from "../startup/options.js";
@@ -19,11 +19,25 @@ import { Membership } from "./membership.js";
 import { defaultClientUrl, randomMemberId } from "./new-member.js";
 import { joinAgain } from "./rejoin.js";
 
+const joining = "the node is joining its cluster";
+
 /** Whether this node is or becomes a member of a cluster. All others have no peer port. */
 export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
   if (options.cluster.peerPortGiven) return true;
+  return (await clusterFiles(options)).length > 0;
+}
+
+/** Whether this node knows no other nodes, and neither joins nor expects any. */
+export async function startsAlone(options: ServerOptions): Promise<boolean> {
+  const { founds, discover, expect } = options.cluster;
+  const files = await clusterFiles(options);
+  if (expect > 1) return false;
+  return files.length === 0 ? founds || discover !== undefined : files.every(({ others = [] }) => others.length === 0);
+}
+
+async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {
   const shards = Array.from({ length: options.shards }, (_, shard) => optionsOfShard(options, shard).dataDir);
-  return (await Promise.all(shards.map(readClusterFile))).some((file) => file !== undefined);
+  return (await Promise.all(shards.map(readClusterFile))).filter((file) => file !== undefined);
 }
 
 /**
@@ -36,7 +50,7 @@ export async function findCluster(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: Pick<EarlyAnswers, "reason">,
+  early: StartState,
   damaged = false,
 ): Promise<ClusterFile | undefined> {
   const { dataDir, cluster } = options;
@@ -58,8 +72,8 @@ export async function findCluster(
     });
     return undefined;
   }
-  early.reason = "the node is joining its cluster";
-  const found = await becomeMember(options, port, log, signal);
+  if (!early.isAlone) early.reason = joining;
+  const found = await becomeMember(options, port, log, signal, early);
   if (found === undefined) return undefined;
   const joined = { ...found, peerBind: joinHostPort(cluster.peerBind) };
   early.reason = "the node is joining its cluster and gets its data from the leader";
@@ -106,15 +120,21 @@ async function becomeMember(
   port: number,
   log: Log,
   signal: AbortSignal,
+  early: StartState,
 ): Promise<ClusterFile | undefined> {
+  const joinAt = (members: readonly string[]): Promise<ClusterFile> => {
+    early.isAlone = false;
+    early.reason = joining;
+    return joinCluster(options, members, port, log, signal);
+  };
   const { founds, join, discover: wanted, keys, peerBind } = options.cluster;
   if (founds) {
     const member = await findFormerCluster(options, signal);
     if (member === undefined) return undefined;
     log.warn("this node has lost its data; it founds no cluster, and joins its former one", { member });
-    return await joinCluster(options, [member], port, log, signal);
+    return await joinAt([member]);
   }
-  if (join.length > 0) return await joinCluster(options, join, port, log, signal);
+  if (join.length > 0) return await joinAt(join);
   if (wanted === undefined) return await waitToBeAdded(options, port, log, signal);
   const places = () => placesOf(wanted.hostName, peerBind.port, options.tls === undefined ? port : undefined);
   const discovery = {
@@ -126,7 +146,7 @@ async function becomeMember(
     clock: options.clock,
   };
   const members = await discover(discovery, log, signal);
-  return members.length === 0 ? undefined : await joinCluster(options, members, port, log, signal);
+  return members.length === 0 ? undefined : await joinAt(members);
 }
 
 /** This node's membership, which it founds if it has none yet. */

@@ -43,7 +43,7 @@ test.each([0, 1, 2])("when the data of shard %i are lost, this one joins again, 
   await makeMember();
   rmSync(directoryOfShard(dataDir, lost), { recursive: true });
   const options = optionsWith(3);
-  const start = findClusters(options, 8080, log, new AbortController().signal, { reason: "" }, false);
+  const start = findClusters(options, 8080, log, new AbortController().signal, { reason: "", isAlone: false }, false);
   const cause = await start.then(
     () => undefined,
     (error: Error) => error,

@@ -5,7 +5,7 @@ import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/
 import { type Membership, MustReopen } from "../cluster/membership.js";
 import { findCluster } from "../cluster/place.js";
 import type { Log } from "../log.js";
-import type { EarlyAnswers } from "../startup/answer-early.js";
+import type { StartState } from "../startup/answer-early.js";
 import type { ServerOptions } from "../startup/options.js";
 import { addressOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
 import { votingMeanwhile } from "./vote-meanwhile.js";
@@ -21,7 +21,7 @@ export async function findClusters(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: Pick<EarlyAnswers, "reason">,
+  early: StartState,
   damaged: boolean,
 ): Promise<Found> {
   await settleShards(options);

@@ -18,22 +18,28 @@ const graceMs = 1000;
 /** A method of RPC: `/package.Service/Method`. */
 const rpcPath = /^\/\w+(\.\w+)+\/\w+$/;
 
-/** Answers requests while a member of a cluster joins, gets its data or starts. */
-export interface EarlyAnswers extends Closable {
+/** What a node says about itself until it serves. The steps of the start update it. */
+export interface StartState {
   /** What the node does now, in the words of a sentence: "the node is starting". */
   reason: string;
+  /** Whether the node has no other nodes. Clients then have nowhere else to go, so `/healthz` must make them wait. */
+  isAlone: boolean;
+}
+
+/** Answers requests while a member of a cluster joins, gets its data or starts. */
+export interface EarlyAnswers extends StartState, Closable {
   /** From this call on, new connections wait for the next listener of the port. */
   close(): Promise<void>;
 }
 
 /**
  * A member may wait long for its cluster or its data, so its port answers before it serves: supervisors must not restart it, and clients
- * must use another node. `/livez` and `/healthz` succeed, all other requests fail with 503 and the reason.
+ * must use another node. `/livez` succeeds, and so does `/healthz` unless the node is alone. All other requests fail with 503 and the reason.
  */
-export function answerEarly(port: Port, options: ServerOptions, log: Log): EarlyAnswers {
+export function answerEarly(port: Port, options: ServerOptions, log: Log, isAlone: boolean): EarlyAnswers {
   const probes: Record<string, () => [status: number, body: object]> = {
     "/livez": () => [200, { status: "ok" }],
-    "/healthz": () => [200, { status: "starting", leader: false, reason: early.reason }],
+    "/healthz": () => [early.isAlone ? 503 : 200, { status: "starting", leader: false, reason: early.reason }],
     "/readyz": () => [503, { error: early.reason, code: "UNHEALTHY" }],
   };
   const probe: NodeHandler = (req, res) => {
@@ -68,6 +74,7 @@ export function answerEarly(port: Port, options: ServerOptions, log: Log): Early
   listener.attach(port);
   const early: EarlyAnswers = {
     reason: "the node is starting",
+    isAlone,
     close() {
       listener.release();
       return listener.close({ graceMs });
