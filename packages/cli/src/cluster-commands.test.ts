@@ -51,6 +51,23 @@ test("an admin of several shards is told that an overview covers only the namesp
   }
 });
 
+test("cluster status fails without a leader, and says what to do", async () => {
+  const statusWith = (reachable: boolean, more = {}, flags = "") => {
+    const nodes = ["a", "b", "c"].map((id) => ({ id, voter: true, reachable: id === "a" || reachable }));
+    server.on("GET /api/v1/cluster/status", 200, { state: "Follower", leader_id: "", nodes, ...more });
+    return corvo(`cluster status${flags}`);
+  };
+  const alone = await statusWith(false);
+  expect(alone.code).toBe(6);
+  expect(alone.out).toMatch(/^no leader, 1 of 3 voters answer; 1 more is needed for a majority\nStart b, c, or check/);
+  const electing = await statusWith(true);
+  expect(electing.code).toBe(6);
+  expect(electing.out).toMatch(/^no leader, 3 of 3 voters answer\nAn election takes/);
+  expect((await statusWith(true, {}, " -o json")).code).toBe(6);
+  expect((await statusWith(true, { leader_id: "a", groups: [{ shard: 1, leader_id: "" }] })).code).toBe(6);
+  expect((await statusWith(true, { leader_id: "a" })).code).toBe(0);
+});
+
 test("cluster status says how long the syncs of each node take", async () => {
   const nodes = [{ id: "a", sync_p99_us: 1840 }, { id: "b" }].map((node) => ({ ...node, address: "x", voter: true }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });

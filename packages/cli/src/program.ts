@@ -255,7 +255,8 @@ async function watch(session: Session, interval: string, run: () => Promise<numb
   for (;;) {
     if (session.io.stdoutIsTty) session.io.stdout("\u001b[H\u001b[2J");
     const code = await run();
-    if (typeof code === "number" && code !== exitCodes.ok) return code;
+    // A cluster without a leader is worth watching.
+    if (typeof code === "number" && code !== exitCodes.ok && code !== exitCodes.unreachable) return code;
     await session.io.sleep(intervalMs, end);
     if (end.aborted) return exitCodes.interrupted;
   }

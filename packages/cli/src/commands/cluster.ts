@@ -47,7 +47,7 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. During an upgrade, the last line says which engine level each node knows. The exit code is 6 if the cluster or one of its shards has no leader, or if --wait times out.",
     "If the server has several shards, admins also see each shard's leader, its namespaces, and its events per second over about the last 10 s. The first line and ROLE then refer to shard 0.",
   ],
   async run(session, _, flags) {
@@ -58,7 +58,10 @@ const status: CommandSpec = {
       const answer = await asked(session, wait);
       if (typeof answer === "string") {
         const cluster = JSON.parse(answer) as ClusterStatus;
-        if (!wait || isWhole(cluster, voters)) return print(session, answer, cluster);
+        if (!wait || isWhole(cluster, voters)) {
+          print(session, answer, cluster);
+          return hasLeaders(cluster) ? exitCodes.ok : exitCodes.unreachable;
+        }
       }
       if (session.io.nowMs() >= endMs) {
         if (answer instanceof Failure) throw answer;
@@ -79,10 +82,20 @@ async function asked(session: Session, wait: boolean): Promise<string | Failure>
   }
 }
 
-const isWhole = ({ leader_id, nodes, groups = [] }: ClusterStatus, voters: number): boolean =>
-  [leader_id, ...groups.map((one) => one.leader_id)].every((leader) => leader !== "") &&
-  nodes.every(({ reachable }) => reachable !== false) &&
-  nodes.filter(({ voter }) => voter).length >= voters;
+const hasLeaders = ({ leader_id, groups = [] }: ClusterStatus): boolean =>
+  [leader_id, ...groups.map((one) => one.leader_id)].every((leader) => leader !== "");
+
+const isWhole = (cluster: ClusterStatus, voters: number): boolean =>
+  hasLeaders(cluster) &&
+  cluster.nodes.every(({ reachable }) => reachable !== false) &&
+  cluster.nodes.filter(({ voter }) => voter).length >= voters;
+
+/** Says how many more failures the cluster tolerates. `spare` is the number of voters that answer beyond a majority. */
+function tolerance(spare: number, isLed: boolean): string {
+  if (spare < 0) return `; ${-spare} more ${spare === -1 ? "is" : "are"} needed for a majority`;
+  if (!isLed) return "";
+  return spare > 0 ? `; ${spare} more can fail` : "; none can fail";
+}
 
 function print(session: Session, answer: string, cluster: ClusterStatus): void {
   if (session.object(answer)) return;
@@ -92,11 +105,18 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
   const answering = voters.filter(({ reachable }) => reachable !== false).length;
   const spare = answering - Math.floor(voters.length / 2) - 1;
   session.line(
-    `${leader === "" ? session.colors.red("no leader") : `${leader} leads${groups.length > 0 ? " shard 0" : ""}`}, ${answering} of ${voters.length} voters answer; ${spare > 0 ? `${spare} more can fail` : "none can fail"}`,
+    `${leader === "" ? session.colors.red("no leader") : `${leader} leads${groups.length > 0 ? " shard 0" : ""}`}, ${answering} of ${voters.length} voters answer${tolerance(spare, leader !== "")}`,
   );
-  if (spare < 0) session.line("Start the other nodes. If most of them are lost for good: corvo cluster recover --help");
   for (const { shard } of groups.filter(({ leader_id }) => leader_id === ""))
     session.line(session.colors.red(`shard ${shard} has no leader`));
+  if (spare < 0) {
+    const silent = voters.filter(({ reachable }) => reachable === false).map(({ id }) => id);
+    session.line(`Start ${silent.join(", ") || "the other nodes"}, or check the network between the nodes.`);
+    session.line("If most nodes are lost for good, see: corvo cluster recover --help");
+  } else if (!hasLeaders(cluster))
+    session.line(
+      "An election takes a few seconds. If no leader appears, check the nodes' logs and the network between them.",
+    );
   session.line("");
   const led = (id: string) => groups.flatMap(({ shard, leader_id }) => (leader_id === id ? shard : [])).join(", ");
   const columns = [
