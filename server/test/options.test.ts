@@ -50,6 +50,7 @@ describe("settings", () => {
         credential: "",
         authorities: "",
         keys: [],
+        timing: { heartbeatMs: 100, electionTimeoutMs: 1000 },
       },
       durable: true,
       logBackend: "segments",
@@ -276,6 +277,11 @@ describe("where a value comes from", () => {
     expect(resolve({ bootstrap: "false", join: "a:8080" }).cluster.join).toEqual(["http://a:8080"]);
     expect(resolve({ bootstrap: "false" }).cluster).toMatchObject({ founds: false, join: [], peerPortGiven: true });
     expect(complaint({ bootstrap: "true", join: "a:8080" })).toMatch(/founds a cluster or joins one/);
+    const timing = { "raft-heartbeat-interval": "50ms", "raft-election-timeout": "600ms" };
+    expect(resolve(timing).cluster.timing).toEqual({ heartbeatMs: 50, electionTimeoutMs: 600 });
+    expect(complaint({ ...timing, "raft-heartbeat-interval": "200ms" })).toMatch(
+      /lower --raft-heartbeat-interval to 120ms/,
+    );
     const discover = { discover: "dns", "discover-dns-name": "nodes", "cluster-key": "ab".repeat(32) };
     expect(resolve(discover).cluster.discover).toEqual({ hostName: "nodes", expect: 3 });
     expect(resolve({ ...discover, join: "a:8080" }).cluster.discover).toBeUndefined();
@@ -310,6 +316,7 @@ describe("where a value comes from", () => {
       "oidc-scopes": "openid",
       "oidc-group-roles": "ops=admin",
       "oidc-session": "1h",
+      "raft-heartbeat-interval": "50ms",
     };
     for (const flag of serverFlags) {
       const value = special[flag.name] ?? flag.oneOf?.[0] ?? (flag.max === 1 ? "1" : values[flag.kind]);

@@ -21,6 +21,7 @@ export { SimulatedLinks } from "./peers/simulated-links.js";
 export { type Certificates, type SharedKeys, TlsLinks, type TlsLinksOptions } from "./peers/tls-links.js";
 export { Watch } from "./peers/watch.js";
 export { foundingEntryType, RecoveryError } from "./recover.js";
+export { coreTiming, defaultTiming, heartbeatsPerTimeoutMin, type Timing } from "./timing.js";
 
 /** Location of the compiled core. Read it and compile it with WebAssembly.compile. */
 export const coreUrl = new URL("../core.wasm", import.meta.url);

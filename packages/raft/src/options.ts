@@ -2,6 +2,7 @@ import type { Clock, Random } from "@corvo/protocol";
 import type { LogStore, SnapshotMeta } from "@corvo/storage";
 import { type ConfChange, ConfChangeType, type ConfState } from "./contract.js";
 import type { Network } from "./network.js";
+import { coreTiming, defaultTiming } from "./timing.js";
 
 export interface RaftNodeOptions {
   /** ID of this member: 1 to 2^53 − 1, never reused for another member. */
@@ -111,8 +112,7 @@ export function resolveOptions(given: RaftNodeOptions): ResolvedOptions {
   const options = {
     onRole: () => {},
     onLog: () => {},
-    tickMs: 100,
-    electionTicks: 15,
+    ...coreTiming(defaultTiming),
     heartbeatTicks: 1,
     messageBytesMax: 1024 * 1024,
     inflightBytesMax: 64 * 1024 * 1024,

@@ -1,6 +1,6 @@
 import { Engine, type EngineOptions } from "@corvo/engine";
 import { failpoint, type Random } from "@corvo/protocol";
-import { type Network, RaftNode, type SnapshotWanted } from "@corvo/raft";
+import { coreTiming, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
 import {
   type ArchivePlace,
   type ArchiveStore,
@@ -43,6 +43,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   shards?: number;
   /** Network to the other members. Absent: this member has no peers. */
   network?: Network;
+  /** Default: that of the Raft package. */
+  timing?: Timing;
   /** Number of entries that are kept for slow members in addition to snapshots. Default: that of the Raft package. */
   coreEntriesKept?: number;
   /** Another member needs entries that this log no longer contains. Use `offerSnapshot`. */
@@ -106,6 +108,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     clock,
     random: options.random,
     network: options.network,
+    ...(options.timing && coreTiming(options.timing)),
     coreEntriesKept: options.coreEntriesKept,
     onSnapshotWanted: options.onSnapshotWanted,
     onLog: options.onRaftLog,

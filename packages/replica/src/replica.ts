@@ -267,12 +267,12 @@ export class Replica {
 
   /**
    * Proposes nothing more, waits until entries in flight are committed, then calls `transfer`. False: this node still
-   * leads after 2 s, and goes on with the commands that gathered meanwhile.
+   * leads after the time for that, by default 2 s, and goes on with the commands that gathered meanwhile.
    */
   async handOver(transfer: () => void): Promise<boolean> {
-    if (!this.serving || this.handingOver.isRunning) return false;
+    if (!this.raft || !this.serving || this.handingOver.isRunning) return false;
     while (this.gathering) this.flush(true);
-    return this.handingOver.run(transfer);
+    return this.handingOver.run(transfer, this.raft.coreTimeoutMs + this.raft.heartbeatMs);
   }
 
   /** Stops at once. No caller gets a response. */

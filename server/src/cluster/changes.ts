@@ -20,7 +20,7 @@ export async function transferLeadership(membership: Membership | undefined, nam
     throw refused("NOT_FOUND", `there is no node with the name ${name}`, { field: "node_id" });
   if (name !== "" && members.leader?.name === name) return { status: "ok", leaderId: name };
   if (!(await members.handOver(name || undefined)))
-    throw refused("TRANSFER_FAILED", `${name || "no other node"} did not take over within 2 s`);
+    throw refused("TRANSFER_FAILED", `${name || "no other node"} did not take over in time`);
   return { status: "ok", leaderId: (await members.whenLeader(leaderMsMax))?.name ?? "" };
 }
 

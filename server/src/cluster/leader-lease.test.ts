@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { LeaderLease } from "./leader-lease.js";
+import { LeaderLease, LeaderLeaseTimes } from "./leader-lease.js";
 
 /** A lease whose time, timer and majority the test controls. */
-function leased() {
+function leased(times = new LeaderLeaseTimes()) {
   const world = { nowMs: 0, timer: undefined as (() => void) | undefined, rounds: [] as ((yes: boolean) => void)[] };
   const after = (_: number, run: () => void) => {
     world.timer = run;
@@ -11,7 +11,7 @@ function leased() {
     };
   };
   const confirm = () => new Promise<boolean>((resolve) => world.rounds.push(resolve));
-  const lease = new LeaderLease({ monotonicMs: () => world.nowMs, after }, confirm);
+  const lease = new LeaderLease({ monotonicMs: () => world.nowMs, after }, confirm, times);
   const answer = async (round: number, yes: boolean): Promise<boolean> => {
     await Promise.resolve(world.rounds[round](yes));
     return world.nowMs < lease.untilMs;
@@ -40,4 +40,18 @@ test("only a leader asks, with one timer", () => {
   lease.stop();
   lease.follow(true);
   expect([world.rounds.length, world.timer]).toEqual([1, undefined]);
+});
+
+test("a lease is shorter than the shortest election timeout of any node, and never longer than 900 ms", async () => {
+  const times = new LeaderLeaseTimes();
+  const { world, lease, answer } = leased(times);
+  for (const timeoutMs of [5000, 0]) times.consider(timeoutMs);
+  lease.follow(true);
+  await answer(0, true);
+  expect(lease.untilMs).toBe(900);
+  world.nowMs = 1000;
+  world.timer?.();
+  for (const timeoutMs of [300, 1000]) times.consider(timeoutMs);
+  await answer(1, true);
+  expect(lease.untilMs).toBe(1270);
 });

@@ -1,4 +1,5 @@
 import type { Clock } from "@corvo/protocol";
+import { defaultTiming } from "@corvo/raft";
 import { detach } from "../uncaught.js";
 
 export interface LeaseTimes {
@@ -7,8 +8,28 @@ export interface LeaseTimes {
   renewMs: number;
 }
 
-/** A member helps to elect another leader after a second of silence at the earliest. The rest is for clocks that differ in speed. */
-const leaderTimes: LeaseTimes = { leaseMs: 900, renewMs: 200 };
+/**
+ * The times of a leader's lease. A node helps to elect another leader only after its election timeout, and a tenth of
+ * that is left for clocks that differ in speed. Nodes may have different timeouts, for example while a change is rolled
+ * out, so the shortest one counts.
+ */
+export class LeaderLeaseTimes implements LeaseTimes {
+  /** A node that restarts forgets its leader and may vote at once, so a longer timeout does not allow a longer lease. */
+  #timeoutMs = defaultTiming.electionTimeoutMs;
+
+  /** Call it with the election timeout of each node, before that node can confirm the leader. 0 means the default. */
+  consider(electionTimeoutMs: number): void {
+    if (electionTimeoutMs > 0) this.#timeoutMs = Math.min(this.#timeoutMs, electionTimeoutMs);
+  }
+
+  get leaseMs(): number {
+    return 0.9 * this.#timeoutMs;
+  }
+  get renewMs(): number {
+    return 0.2 * this.#timeoutMs;
+  }
+}
+
 /** Answers may come late on busy machines. They still confirm the leader for calls that came before the question. */
 const roundMsMax = 5000;
 
@@ -26,7 +47,7 @@ export class LeaderLease {
   constructor(
     private readonly clock: Pick<Clock, "monotonicMs" | "after">,
     private readonly confirm: (timeoutMs: number) => Promise<boolean>,
-    private readonly times = leaderTimes,
+    private readonly times: LeaseTimes,
   ) {}
 
   /** Call it whenever this node may have begun or ceased to lead other members. */

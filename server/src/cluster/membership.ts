@@ -25,7 +25,7 @@ import { Elections } from "./elections.js";
 import { acceptChanges } from "./in-all-shards.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
-import { LeaderLease } from "./leader-lease.js";
+import { LeaderLease, LeaderLeaseTimes } from "./leader-lease.js";
 import { Mender } from "./mender.js";
 import { defaultClientUrl, factsOf, programOf } from "./new-member.js";
 import { NodeReports } from "./node-reports.js";
@@ -74,6 +74,9 @@ export class Membership implements Cluster {
   private readonly lag = new Lag();
   private readonly elected: SharedPoll;
   private readonly lease: LeaderLease;
+  private readonly leaseTimes = new LeaderLeaseTimes();
+  /** The last leader that this node knew, also during an election. */
+  private lastLeader: Member | undefined;
   readonly addresses: Addresses;
   /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
   inAllShards: readonly Membership[] = [];
@@ -92,7 +95,9 @@ export class Membership implements Cluster {
   ) {
     this.clock = new ClusterClock(options.clock);
     this.elected = new SharedPoll(options.clock, () => this.takesWrites || this.members.leader?.id);
-    this.lease = new LeaderLease(options.clock, (timeoutMs) => this.confirm(timeoutMs));
+    const { electionTimeoutMs } = options.cluster.timing;
+    this.leaseTimes.consider(electionTimeoutMs);
+    this.lease = new LeaderLease(options.clock, (timeoutMs) => this.confirm(timeoutMs), this.leaseTimes);
     this.kept = new KeptClusterFile(options.dataDir, file);
     this.reports = new NodeReports(options.dataDir, options.clock, file.member);
     const keys = clusterKeys(options.cluster.keys, file);
@@ -115,6 +120,7 @@ export class Membership implements Cluster {
       peerAddress: options.cluster.peerAddress || file.peerAddress,
       clientUrl,
       ...programOf(options),
+      electionTimeoutMs,
       get engineLevel() {
         return level();
       },
@@ -234,7 +240,7 @@ export class Membership implements Cluster {
       const address = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
       this.log.info("listening for other nodes", { bind: address, advertise: this.self.peerAddress });
     }
-    this.watch = new Watch(this.options.clock, raft, this.peers);
+    this.watch = new Watch(this.options.clock, raft, this.peers, this.options.cluster.timing.electionTimeoutMs);
     if (this.hasPeers)
       this.archiveCheck = new ArchiveCheck(archive, opened, this.mender.archiveDamaged, this.options.clock);
     this.health = new LeaderHealth({
@@ -355,13 +361,27 @@ export class Membership implements Cluster {
     const all = this.known.all();
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
+    this.abandonSilentLeader();
     if (!this.isSettled) return; // it accepts everybody who knows the key
     this.peers.update(new Map(all.map((member) => [member.id, this.addresses.of(member)])), this.known.removed());
     this.remember(all);
   }
 
+  /**
+   * Ends the calls that were forwarded to a leader which has gone silent and was replaced, so that they go to the new one
+   * at once. A former leader that is still heard responds to its calls itself, and knows whether it has executed them.
+   */
+  private abandonSilentLeader(): void {
+    const { leader, lastLeader } = this;
+    this.lastLeader = leader ?? lastLeader;
+    if (leader === undefined || lastLeader === undefined || [leader.id, this.self.id].includes(lastLeader.id)) return;
+    const silentMs = this.clock.monotonicMs() - this.peers.heardMs(lastLeader.id);
+    if (silentMs >= this.options.cluster.timing.electionTimeoutMs / 2) this.http.disconnect(lastLeader.peerAddress);
+  }
+
   /** A member has connected. */
   private greeted(hello: PeerHello): void {
+    this.leaseTimes.consider(hello.electionTimeoutMs);
     try {
       this.acknowledgements?.assertHeld(hello.acknowledged);
     } catch (cause) {

@@ -141,6 +141,12 @@ export class PeerHttp {
     this.#handlers.set(path, handler);
   }
 
+  /** Ends the connections to a member that does not respond. Their streams emit `error`. */
+  disconnect(peerAddress: string): void {
+    for (const { address, session } of this.#dialled)
+      if (address === peerAddress) session.destroy(new Error("the member does not answer"));
+  }
+
   /** Ends all connections, with their streams. */
   async close(): Promise<void> {
     const closed = [...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve)));

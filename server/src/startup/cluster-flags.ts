@@ -1,4 +1,5 @@
 import { shardsMax } from "@corvo/protocol";
+import { defaultTiming } from "@corvo/raft";
 import type { ServerFlag } from "./flag.js";
 
 /** How this node and the others of its cluster find and reach each other. */
@@ -38,6 +39,25 @@ export const clusterFlags: readonly ServerFlag[] = [
     max: shardsMax,
     description:
       "number of Raft groups over which the namespaces are distributed. Each namespace is stored in one shard, so this helps only with several nodes and several namespaces. It must be the same on all nodes, and cannot change for a data directory. The shards use consecutive ports, starting at that of --raft-bind",
+  },
+  {
+    name: "raft-heartbeat-interval",
+    kind: "duration",
+    default: `${defaultTiming.heartbeatMs}ms`,
+    min: 10,
+    max: 200,
+    description:
+      "how often the leader tells the other nodes that it is alive; at most a fifth of --raft-election-timeout",
+  },
+  {
+    name: "raft-election-timeout",
+    kind: "duration",
+    default: `${defaultTiming.electionTimeoutMs}ms`,
+    min: 500,
+    // Calls wait 10 s for a leader, which must be enough for the timeout and an election.
+    max: 5000,
+    description:
+      "how long the leader may be silent before the other nodes elect a new one; raise it if a slow network or busy machines cause needless elections",
   },
   {
     name: "bootstrap",

@@ -1,3 +1,5 @@
+import { heartbeatsPerTimeoutMin, type Timing } from "@corvo/raft";
+
 /** Where a server listens. An empty host means all addresses. */
 export interface Bind {
   host: string;
@@ -28,6 +30,7 @@ export interface ClusterOptions {
   authorities: string;
   /** Keys of 32 bytes, the one in use first. Empty: the founder makes one. */
   keys: readonly Uint8Array[];
+  timing: Timing;
 }
 
 /** Parses `:8080`, `127.0.0.1:8080`, `[::1]:8080`. */
@@ -93,8 +96,14 @@ export function resolveClusterOptions(
     credential: env.CORVO_API_KEY || values["admin-password"].trim(),
     authorities: env.CORVO_CA_CERT ?? "",
     keys: parseKeys(values["cluster-key"]),
+    timing: timingIn(values),
   };
 }
+
+const timingIn = (values: Readonly<Record<string, string>>): Timing => ({
+  heartbeatMs: Number(values["raft-heartbeat-interval"]),
+  electionTimeoutMs: Number(values["raft-election-timeout"]),
+});
 
 /** The flag that does not fit with the others, and why. Undefined: all fit. */
 export function clusterConflict(
@@ -104,6 +113,12 @@ export function clusterConflict(
   const founds = values.bootstrap === "true";
   const joins = values.join !== "";
   const discovers = values.discover !== "" && !joins;
+  const { heartbeatMs, electionTimeoutMs } = timingIn(values);
+  if (electionTimeoutMs < heartbeatsPerTimeoutMin * heartbeatMs)
+    return [
+      "raft-election-timeout",
+      `${electionTimeoutMs}ms is less than ${heartbeatsPerTimeoutMin} heartbeats; raise it, or lower --raft-heartbeat-interval to ${Math.floor(electionTimeoutMs / heartbeatsPerTimeoutMin)}ms`,
+    ];
   if (founds && given.has("bootstrap") && (joins || discovers))
     return [
       "bootstrap",

@@ -40,6 +40,7 @@ export async function startReplica(
     id: nodeId,
     members: membership?.file.founders ?? [nodeId],
     network: membership?.network,
+    timing: options.cluster.timing,
     onSnapshotWanted: membership?.snapshotWanted,
     eventsKept: options.eventsKept,
     viewFeed: options.readView,

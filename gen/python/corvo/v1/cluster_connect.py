@@ -67,7 +67,7 @@ class ClusterService(Protocol):
     async def transfer_leadership(self, request: TransferLeadershipRequest, ctx: RequestContext[TransferLeadershipRequest, TransferLeadershipResponse], /) -> TransferLeadershipResponse:
         """
         Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-        Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+        Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -325,7 +325,7 @@ class ClusterServiceClient(ConnectClient):
     ) -> TransferLeadershipResponse:
         """
         Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-        Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+        Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
         """
         return await self.execute_unary(
             request=request,
@@ -467,7 +467,7 @@ class ClusterServiceSync(Protocol):
     def transfer_leadership(self, request: TransferLeadershipRequest, ctx: RequestContext[TransferLeadershipRequest, TransferLeadershipResponse], /) -> TransferLeadershipResponse:
         """
         Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-        Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+        Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -723,7 +723,7 @@ class ClusterServiceClientSync(ConnectClientSync):
     ) -> TransferLeadershipResponse:
         """
         Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-        Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+        Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
         """
         return self.execute_unary(
             request=request,

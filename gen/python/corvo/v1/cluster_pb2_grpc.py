@@ -109,7 +109,7 @@ class ClusterServiceServicer:
 
     def TransferLeadership(self, request, context):
         """Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-        Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+        Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

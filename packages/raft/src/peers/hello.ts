@@ -31,6 +31,8 @@ export interface Self {
   readonly engineLevel: number;
   /** Highest engine level that this program can apply. */
   readonly engineLevelMax: number;
+  /** This member waits so long for a silent leader before it helps to elect another one. */
+  readonly electionTimeoutMs?: number;
   /** What a member has acknowledged, as far as this one knows. */
   acknowledgedBy?(member: number): Acknowledged | undefined;
 }

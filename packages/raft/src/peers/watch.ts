@@ -1,8 +1,6 @@
 import type { Clock } from "@corvo/protocol";
 import type { ConfState } from "../contract.js";
-
-/** A leader sends heartbeats every 100 ms; a process that pauses for longer than this is as good as gone. */
-const silenceMsMax = 1000;
+import { defaultTiming } from "../timing.js";
 
 /** What the watch needs of `RaftNode`. */
 export interface Follower {
@@ -20,7 +18,7 @@ export interface Contacts {
 }
 
 /**
- * Notices that the leader is gone: its port refuses connections, or it was silent for a second. This is faster than the core's election
+ * Notices that the leader is gone: its port refuses connections, or it was silent for the election timeout. This is faster than the core's election
  * timeout, and the candidates come one after the other.
  */
 export class Watch {
@@ -31,11 +29,12 @@ export class Watch {
     readonly clock: Clock,
     readonly node: Follower,
     readonly contacts: Contacts,
+    readonly timeoutMs = defaultTiming.electionTimeoutMs,
   ) {
     contacts.onGone = (id) => {
       if (id === node.leaderId) this.#lost();
     };
-    this.#wait(silenceMsMax);
+    this.#wait(timeoutMs);
   }
 
   stop(): void {
@@ -49,14 +48,14 @@ export class Watch {
     this.#cancel = this.clock.after(delayMs, () => this.clock.soon(() => this.#look()));
   }
 
-  /** A leader that becomes known later was heard later, so looking once in a second is in time. */
+  /** A leader that becomes known later was heard later, so looking once in each timeout is in time. */
   #look(): void {
     if (this.#stopped) return;
     const { leaderId, id } = this.node;
     const watches = leaderId !== 0 && leaderId !== id;
     const silentMs = watches ? this.clock.monotonicMs() - this.contacts.heardMs(leaderId) : 0;
-    if (silentMs >= silenceMsMax) this.#lost();
-    this.#wait(silentMs >= silenceMsMax ? silenceMsMax : silenceMsMax - silentMs);
+    if (silentMs >= this.timeoutMs) this.#lost();
+    this.#wait(silentMs >= this.timeoutMs ? this.timeoutMs : this.timeoutMs - silentMs);
   }
 
   /** Rank: the place among the other voters, by ID. */

@@ -4,9 +4,7 @@ import { waitUntil } from "../wait-until.js";
 import type { InFlight } from "./in-flight.js";
 import type { Leadership } from "./leadership.js";
 
-/** Together 2 s, for which commands wait at most. Raft gives up a transfer after 1.5 s. */
 const commitMs = 400;
-const transferMs = 1600;
 
 interface Held {
   command: Command;
@@ -40,9 +38,10 @@ export class HandOver {
 
   /**
    * Waits until entries in flight are committed, then calls `transfer`. On a slow disk they take longer: then the next leader decides about
-   * them. False: no member took leadership, and this node goes on with the commands that gathered.
+   * them. False: no member took leadership, and this node goes on with the commands that gathered. `transferMs` is the time
+   * after which Raft has given up a transfer and accepts proposals again.
    */
-  async run(transfer: () => void): Promise<boolean> {
+  async run(transfer: () => void, transferMs: number): Promise<boolean> {
     const { clock, inFlight, leadership } = this;
     this.held = [];
     await waitUntil(clock, () => inFlight.length === 0 || !leadership.leads, commitMs);

@@ -2,7 +2,7 @@ import { type MemberRecord, Standing } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeMemberCommand, encodeRemoveMemberCommand } from "@corvo/gen/corvo/internal/v1/member_fast.js";
 import { type Clock, isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
-import { ConfChangeType, type RaftNode } from "@corvo/raft";
+import { ConfChangeType, heartbeatsPerTimeoutMin, type RaftNode } from "@corvo/raft";
 import { notLeader } from "../commands.js";
 import { internalCommand } from "../internal-commands.js";
 import type { Replica } from "../replica.js";
@@ -49,8 +49,6 @@ export interface MembersOptions {
 
 /** A member answers if it was heard within this time. It reports every second. */
 const answeringMs = 3000;
-/** Followers answer heartbeats, which come every 100 ms. */
-const heartbeatsMs = 500;
 /** A new ID takes the place of a member that was silent for so long. */
 const replaceableMs = 10_000;
 const checkMs = 250;
@@ -204,8 +202,8 @@ export class Members {
   }
 
   /**
-   * Hands leadership to the member with this name, or to the voter with the longest log. False: no member took it within
-   * 2 s, and this node goes on.
+   * Hands leadership to the member with this name, or to the voter with the longest log. False: no member took it in
+   * time, and this node goes on.
    */
   async handOver(to?: string): Promise<boolean> {
     const { raft, replica } = this.options;
@@ -246,7 +244,7 @@ export class Members {
     const { voters } = raft.members;
     const silentMs = (id: number) => clock.monotonicMs() - heardMs(id);
     const others = raft.status().progress.filter(({ id }) => id !== raft.id && voters.includes(id));
-    const answering = others.filter(({ id }) => silentMs(id) < heartbeatsMs);
+    const answering = others.filter(({ id }) => silentMs(id) < heartbeatsPerTimeoutMin * raft.heartbeatMs);
     return (answering.length > 0 ? answering : others).sort((a, b) => b.match - a.match)[0]?.id;
   }
 

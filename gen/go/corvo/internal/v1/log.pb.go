@@ -721,10 +721,10 @@ func (x *ServerSetting) GetCreatedMs() uint64 {
 	return 0
 }
 
-// First command of a new leader.
+// First command of a new leader, and of a leader that has stalled.
 type LeadershipCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Time since the last entry during which no server was running, in milliseconds. Lease deadlines move by it.
+	// Time since the last entry during which no server took heartbeats, in milliseconds. Lease deadlines move by it.
 	PauseMs       uint64 `protobuf:"varint,1,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

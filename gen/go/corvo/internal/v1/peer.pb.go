@@ -245,9 +245,12 @@ type PeerHello struct {
 	EngineLevelMax uint32 `protobuf:"varint,14,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
 	// What the receiver has acknowledged, as far as the sender knows. Absent: nothing is known. A receiver whose log ends before it has got an old
 	// copy of its disk, and must not vote.
-	Acknowledged  *PeerAcknowledged `protobuf:"bytes,15,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Acknowledged *PeerAcknowledged `protobuf:"bytes,15,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
+	// How long the sender waits for a silent leader before it helps to elect another one, in milliseconds. A leader's lease must be shorter.
+	// 0 means 1,000.
+	ElectionTimeoutMs uint32 `protobuf:"varint,23,opt,name=election_timeout_ms,json=electionTimeoutMs,proto3" json:"election_timeout_ms,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PeerHello) Reset() {
@@ -383,6 +386,13 @@ func (x *PeerHello) GetAcknowledged() *PeerAcknowledged {
 		return x.Acknowledged
 	}
 	return nil
+}
+
+func (x *PeerHello) GetElectionTimeoutMs() uint32 {
+	if x != nil {
+		return x.ElectionTimeoutMs
+	}
+	return 0
 }
 
 // A member has had all entries of a leader's log up to one of them on its disk.
@@ -817,7 +827,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x81\x04\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb1\x04\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -837,7 +847,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\aversion\x18\f \x01(\tR\aversion\x12!\n" +
 	"\fengine_level\x18\r \x01(\rR\vengineLevel\x12(\n" +
 	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\x12G\n" +
-	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\"T\n" +
+	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\x12.\n" +
+	"\x13election_timeout_ms\x18\x17 \x01(\rR\x11electionTimeoutMs\"T\n" +
 	"\x10PeerAcknowledged\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +

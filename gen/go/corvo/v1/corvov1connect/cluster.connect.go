@@ -75,7 +75,7 @@ type ClusterServiceClient interface {
 	// majority.
 	RemoveNode(context.Context, *connect.Request[v1.RemoveNodeRequest]) (*connect.Response[v1.RemoveNodeResponse], error)
 	// Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-	// Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+	// Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
 	// Returns the workers that have fetched a job or sent a heartbeat, the most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
@@ -219,7 +219,7 @@ type ClusterServiceHandler interface {
 	// majority.
 	RemoveNode(context.Context, *connect.Request[v1.RemoveNodeRequest]) (*connect.Response[v1.RemoveNodeResponse], error)
 	// Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-	// Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+	// Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
 	// Returns the workers that have fetched a job or sent a heartbeat, the most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)

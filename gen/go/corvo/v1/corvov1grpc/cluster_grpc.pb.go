@@ -51,7 +51,7 @@ type ClusterServiceClient interface {
 	// majority.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*RemoveNodeResponse, error)
 	// Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-	// Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+	// Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// Returns the workers that have fetched a job or sent a heartbeat, the most recently seen first.
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
@@ -171,7 +171,7 @@ type ClusterServiceServer interface {
 	// majority.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*RemoveNodeResponse, error)
 	// Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-	// Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+	// Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// Returns the workers that have fetched a job or sent a heartbeat, the most recently seen first.
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)

@@ -1278,7 +1278,7 @@ export const ClusterService: GenService<{
   },
   /**
    * Makes another node the leader, for example before maintenance. Calls wait meanwhile, usually for less than 100 ms.
-   * Fails with `TRANSFER_FAILED` if no node took over within 2 s; the old leader then continues.
+   * Fails with `TRANSFER_FAILED` if no node took over in time, by default 2 s; the old leader then continues.
    *
    * @generated from rpc corvo.v1.ClusterService.TransferLeadership
    */

@@ -226,13 +226,13 @@ export const ServerSettingSchema: GenMessage<ServerSetting> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 3);
 
 /**
- * First command of a new leader.
+ * First command of a new leader, and of a leader that has stalled.
  *
  * @generated from message corvo.internal.v1.LeadershipCommand
  */
 export type LeadershipCommand = Message<"corvo.internal.v1.LeadershipCommand"> & {
   /**
-   * Time since the last entry during which no server was running, in milliseconds. Lease deadlines move by it.
+   * Time since the last entry during which no server took heartbeats, in milliseconds. Lease deadlines move by it.
    *
    * @generated from field: uint64 pause_ms = 1;
    */
