@@ -94,7 +94,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	}
 	c := &Client{o: o, connector: connector, servers: servers, backoff: o.backoff, rpc: newServices(connector)}
 	c.life, c.end = context.WithCancelCause(context.Background())
-	servers.probe = c.probeLeader
+	servers.probe, servers.serves = c.probeLeader, c.serves
 	c.waiters = newJobWaiters(c)
 	c.group()
 	return c, nil
@@ -193,6 +193,11 @@ func call[Request, Response any](
 	}
 	var answer *Response
 	err := c.repeat(ctx, func(ctx context.Context) error {
+		t := ctx.Value(targetKey{}).(target)
+		if _, waitsForJob := any(request).(*corvov1.FetchBatchRequest); !waitsForJob {
+			t.watch.sent()
+			defer func() { t.watch.ended(ctx.Err() == context.DeadlineExceeded) }()
+		}
 		got, err := m(ctx, connect.NewRequest(request))
 		if err != nil {
 			return err
@@ -201,7 +206,7 @@ func call[Request, Response any](
 			return connect.NewError(connect.CodeUnavailable, errors.New("the response is empty"))
 		}
 		if leader := got.Header().Get(leaderHeader); leader != "" {
-			c.servers.followInBackground(c.life, ctx.Value(targetKey{}).(target), leader)
+			c.servers.followInBackground(c.life, t, leader)
 		}
 		answer = got.Msg
 		return nil

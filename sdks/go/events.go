@@ -67,9 +67,11 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 	return func(yield func(Event, error) bool) {
 		for failures := 0; ctx.Err() == nil; failures++ {
 			target := c.servers.pick()
-			err := c.stream(ctx, target, &filter, func(event Event) bool {
-				failures = 0
-				return yield(event, nil)
+			err := tryAt(ctx, target, func(ctx context.Context) error {
+				return c.stream(ctx, target, &filter, func(event Event) bool {
+					failures = 0
+					return yield(event, nil)
+				})
 			})
 			if err == errLeft || ctx.Err() != nil {
 				return

@@ -204,6 +204,11 @@ func (s *frameStream) dial() *openStream {
 
 func (o *openStream) exchange(ctx context.Context, f *frame) (*frameAnswer, error) {
 	defer context.AfterFunc(ctx, o.abort)()
+	defer o.target.watch.onLeft(o.abort)()
+	if f.WaitMs == 0 {
+		o.target.watch.sent()
+		defer o.target.watch.ended(false)
+	}
 	o.sentAt = time.Now()
 	if err := o.stream.Send(f); err != nil && !errors.Is(err, io.EOF) { // EOF: Receive has the reason
 		return nil, err

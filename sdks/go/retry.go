@@ -62,7 +62,7 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 			return contextError(ctx)
 		}
 		target := c.servers.pick()
-		err := call(onto(ctx, target))
+		err := tryAt(ctx, target, call)
 		if err == nil {
 			return nil
 		}

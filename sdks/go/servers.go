@@ -13,19 +13,22 @@ import (
 const lostFor = 10 * time.Second
 
 // servers chooses the node of a cluster that gets the calls. Any node takes any call, so the client stays with one until
-// it fails, and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names
+// it fails or goes silent, and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names
 // it, which saves the cluster from forwarding every call.
 type servers struct {
 	urls []string // without slashes at their ends
 	// probe reports whether the leader's URL can be used in place of the current one.
 	probe   func(ctx context.Context, leader, current string) bool
 	probing sync.Mutex // is held during a probe
+	// serves reports whether a server serves calls. Without it, silent servers are not noticed.
+	serves func(ctx context.Context, url string) bool
 
 	mu        sync.Mutex
 	current   string
 	lost      string // the last server that failed
 	lostUntil time.Time
 	proxied   bool // the leader is out of reach: the current server forwards streams
+	watches   map[string]*silenceWatch
 }
 
 // target is the server of one try.
@@ -37,6 +40,9 @@ type target struct {
 	anonymous bool
 	// deadline is what the server is told instead of the context's deadline. 0: the context's.
 	deadline time.Duration
+	// ownConnection: the call gets a new connection, which is closed afterwards.
+	ownConnection bool
+	watch         *silenceWatch
 }
 
 type targetKey struct{}
@@ -47,7 +53,7 @@ func onto(ctx context.Context, t target) context.Context {
 }
 
 func newServers(list string) (*servers, error) {
-	s := new(servers)
+	s := &servers{watches: map[string]*silenceWatch{}}
 	for _, one := range strings.Split(list, ",") {
 		one = strings.TrimRight(strings.TrimSpace(one), "/")
 		if !isBaseURL(one) {
@@ -69,7 +75,34 @@ func isTLS(url string) bool { return strings.HasPrefix(strings.ToLower(url), "ht
 func (s *servers) pick() target {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return target{url: s.current, proxied: s.proxied}
+	return target{url: s.current, proxied: s.proxied, watch: s.watchOf(s.current)}
+}
+
+// watchOf must be called with mu held.
+func (s *servers) watchOf(url string) *silenceWatch {
+	w, ok := s.watches[url]
+	if ok {
+		return w
+	}
+	others := slices.DeleteFunc(slices.Clone(s.urls), func(other string) bool { return other == url })
+	if len(others) > 0 && s.serves != nil {
+		w = &silenceWatch{url: url, others: others, servers: s}
+		w.left, w.leave = context.WithCancel(context.Background())
+	}
+	s.watches[url] = w
+	return w
+}
+
+// leaveSilent moves from a silent server to one that serves, and ends the calls that wait for the silent one.
+func (s *servers) leaveSilent(w *silenceWatch, other string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost, s.lostUntil = w.url, time.Now().Add(lostFor)
+	if s.current == w.url {
+		s.current, s.proxied = other, false
+	}
+	delete(s.watches, w.url)
+	w.leave()
 }
 
 // failed goes on to the next server if this one is gone, exits, or has found no leader for a while. Other calls may have

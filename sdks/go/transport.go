@@ -25,28 +25,35 @@ const (
 type connector struct {
 	o      *clientOptions
 	client *http.Client
+	single *http.Client // opens a connection for each call
 	opened []*http.Transport
 }
 
 func newConnector(o *clientOptions) (*connector, error) {
 	c := &connector{o: o}
-	round := o.transport
+	round, single := o.transport, o.transport
 	if round == nil {
 		config, err := tlsConfig(o.tls)
 		if err != nil {
 			return nil, err
 		}
-		plain, secure := newTransport(o, nil), newTransport(o, config)
-		plain.Protocols.SetUnencryptedHTTP2(true)
-		secure.Protocols.SetHTTP1(true) // a proxy may speak nothing else
-		secure.Protocols.SetHTTP2(true)
-		c.opened = []*http.Transport{plain, secure}
-		round = byScheme{plain: plain, secure: secure}
+		round, single = c.open(config, true), c.open(config.Clone(), false)
 	}
 	// A redirect could take the API key to another host.
 	keep := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.client = &http.Client{Transport: round, CheckRedirect: keep}
+	c.single = &http.Client{Transport: single, CheckRedirect: keep}
 	return c, nil
+}
+
+func (c *connector) open(config *tls.Config, reusesConnections bool) http.RoundTripper {
+	plain, secure := newTransport(c.o, nil), newTransport(c.o, config)
+	plain.Protocols.SetUnencryptedHTTP2(true)
+	secure.Protocols.SetHTTP1(true) // a proxy may speak nothing else
+	secure.Protocols.SetHTTP2(true)
+	plain.DisableKeepAlives, secure.DisableKeepAlives = !reusesConnections, !reusesConnections
+	c.opened = append(c.opened, plain, secure)
+	return byScheme{plain: plain, secure: secure}
 }
 
 func newTransport(o *clientOptions, config *tls.Config) *http.Transport {
@@ -90,7 +97,11 @@ func (c *connector) Do(request *http.Request) (*http.Response, error) {
 	if err := c.identify(sent, t); err != nil {
 		return nil, err
 	}
-	answer, err := c.client.Do(sent)
+	client := c.client
+	if t.ownConnection {
+		client = c.single
+	}
+	answer, err := client.Do(sent)
 	return answer, withServer(base, err)
 }
 

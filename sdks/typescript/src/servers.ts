@@ -1,6 +1,7 @@
 import type { Transport } from "@connectrpc/connect";
 import type { LifecycleStreamResponse } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { toCorvoError } from "./errors.js";
+import { type Serves, SilenceWatch, watchFrames } from "./silence.js";
 import { baseUrlOf } from "./transport-options.js";
 
 /** Asks a node that is not the leader to pass a stream of frames on, where the client cannot reach the leader itself. */
@@ -24,11 +25,13 @@ export interface ServersOptions {
    * header is ignored.
    */
   probe?: (leader: string, current: string) => Promise<boolean>;
+  /** How to check a server that has gone silent, and how to end the calls that wait for it. Without it, they keep waiting. */
+  silence?: { serves: Serves; disconnect(url: string): void };
 }
 
 /**
- * Chooses the node of a cluster that gets the calls. Any node takes any call, so the client stays with one until it fails,
- * and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names it, which
+ * Chooses the node of a cluster that gets the calls. Any node takes any call, so the client stays with one until it fails or
+ * goes silent, and then moves on to the next configured URL. It also moves to the leader of its namespace when a node names it, which
  * saves the cluster from forwarding every call.
  */
 export class Servers {
@@ -40,6 +43,7 @@ export class Servers {
   private isProbeScheduled = false;
   private runningProbe: Promise<void> | undefined;
   private readonly transports = new Map<string, Transport>();
+  private readonly watches = new Map<string, SilenceWatch>();
 
   constructor(
     /** Without slashes at their end. */
@@ -54,6 +58,9 @@ export class Servers {
   readonly transport: Transport = {
     unary: async (...call) => {
       const url = this.current;
+      const watch = call[0].name.startsWith("Fetch") ? undefined : this.watchOf(url); // a fetch waits for a job
+      watch?.sent();
+      let hasTimedOut = false;
       try {
         const response = await this.of(url).unary(...call);
         // A direct call has the value as a property, because building its `header` is slow.
@@ -61,27 +68,37 @@ export class Servers {
         if (typeof leader === "string") this.scheduleProbe(url, baseUrlOf(leader));
         return response;
       } catch (thrown) {
+        hasTimedOut = toCorvoError(thrown).reason === "TIMEOUT";
         this.failed(url, thrown);
         throw thrown;
+      } finally {
+        watch?.ended(hasTimedOut);
       }
     },
-    stream: async (method, signal, timeoutMs, header, ...rest) => {
+    stream: async (method, signal, timeoutMs, header, input, context) => {
       const url = this.current;
       const headers = new Headers(header);
       if (this.proxied) headers.set(proxyStreamHeader, "1");
+      const frames = watchFrames(input, method.name === "StreamLifecycle" ? this.watchOf(url) : undefined);
       try {
-        const answer = await this.of(url).stream(method, signal, timeoutMs, headers, ...rest);
-        return { ...answer, message: this.watched(url, answer.message) };
+        const answer = await this.of(url).stream(method, signal, timeoutMs, headers, frames.input, context);
+        return { ...answer, message: this.watched(url, answer.message, frames.ended) };
       } catch (thrown) {
+        frames.ended();
         this.failed(url, thrown);
         throw thrown;
       }
     },
   };
 
-  private async *watched<Message>(url: string, messages: AsyncIterable<Message>): AsyncGenerator<Message> {
+  private async *watched<Message>(
+    url: string,
+    messages: AsyncIterable<Message>,
+    ended: () => void,
+  ): AsyncGenerator<Message> {
     try {
       for await (const message of messages) {
+        ended();
         const { error, leaderAddr } = message as Partial<LifecycleStreamResponse>;
         if (error === "NOT_LEADER") await this.redirectStreams(url, baseUrlOf(leaderAddr ?? ""));
         yield message;
@@ -89,7 +106,26 @@ export class Servers {
     } catch (thrown) {
       this.failed(url, thrown);
       throw thrown;
+    } finally {
+      ended();
     }
+  }
+
+  /** Returns undefined if there is no other server to go to. */
+  private watchOf(url: string): SilenceWatch | undefined {
+    const { silence } = this.options;
+    if (silence === undefined || (this.urls.length === 1 && this.urls[0] === url)) return undefined;
+    let watch = this.watches.get(url);
+    if (watch === undefined) {
+      const others = this.urls.filter((other) => other !== url);
+      watch = new SilenceWatch(url, others, silence.serves, (other) => {
+        this.markLost(url);
+        if (url === this.current) this.moveTo(other);
+        silence.disconnect(url);
+      });
+      this.watches.set(url, watch);
+    }
+    return watch;
   }
 
   private of(url: string): Transport {

@@ -1,10 +1,12 @@
-import type { ClientHttp2Stream } from "node:http2";
+import type { ClientHttp2Stream, Http2Session } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { Http2SessionManager } from "@connectrpc/connect-node";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { directCalls } from "./direct-call.js";
 import type { ProbeConnection } from "./leader-probe.js";
 import type { Connecting, OpenTransport, TlsOptions } from "./node-transport.js";
 import { Servers, type ServersOptions } from "./servers.js";
+import type { Serves } from "./silence.js";
 import { Identity } from "./transport-options.js";
 
 /** A node without a leader must not answer from its old state. With this header it refuses, and the call goes to the next server. */
@@ -32,10 +34,12 @@ export function openServers(
   const identity = new Identity(credentials);
   const headers = async () => ({ ...(await identity.headers()), [noStaleReads]: "1" });
   const opened = new Set<Sessions>();
+  const inUse = new Map<string, Sessions>();
   let isClosed = false;
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
     const sessions = new Sessions(baseUrl, tls, gone);
     opened.add(sessions);
+    inUse.set(baseUrl, sessions);
     return complete(directCalls(baseUrl, sessions, headers), baseUrl, sessions, identity);
   };
   const openForProbe = (baseUrl: string): ProbeConnection => {
@@ -53,16 +57,32 @@ export function openServers(
   const probe =
     probeLeader &&
     (async (leader: string, current: string) => !isClosed && probeLeader(openForProbe(leader), openForProbe(current)));
+  // The check has a connection of its own, because large requests can hold up the one that is in use.
+  const serves: Serves = async (url, signal) => {
+    if (isClosed) return false;
+    const { withCredential, close } = openForProbe(url);
+    return withCredential(WorkerService.method.getServerInfo, signal, undefined, undefined, {})
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(close);
+  };
+  const disconnect = (url: string): void =>
+    inUse.get(url)?.abort(new ConnectError(`${url} does not serve calls, but another node does`, Code.Unavailable));
   const close = (): void => {
     isClosed = true;
     identity.cancel();
     for (const sessions of opened) sessions.abort();
   };
-  return { transport: new Servers(urls, open, { impatient, probe }).transport, close };
+  return { transport: new Servers(urls, open, { impatient, probe, silence: { serves, disconnect } }).transport, close };
 }
 
 /** How long a connection may take to open. A host that is gone does not refuse it, and the system waits for minutes. */
 const connectMs = 5_000;
+/** A silent connection is closed after 15 s, well within the default lease. */
+const pingAfterSeconds = 10;
+const pingTimeoutSeconds = 5;
 /**
  * The highest value. Node rejects all responses while a connection has more megabytes to send, by default 10, and counts
  * the unsent part of a cancelled request for ever.
@@ -97,8 +117,8 @@ function isRefused(thrown: unknown): boolean {
 /** The connection to one server. */
 class Sessions extends Http2SessionManager {
   private readonly newestSocket: { end?: AbortController };
-  /** Resolves when the call that sent a PING has a connection again, or has failed. */
-  private pendingPing: Promise<void> | undefined;
+  private readonly watched = new WeakSet<Http2Session>();
+  private requests = 0;
 
   constructor(
     private readonly url: string,
@@ -115,8 +135,7 @@ class Sessions extends Http2SessionManager {
         return newestSocket.end.signal;
       },
     };
-    // A silent peer is found out after 15 s, well within the shortest default lease.
-    super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, options);
+    super(url, {}, options);
     this.newestSocket = newestSocket;
   }
 
@@ -127,9 +146,6 @@ class Sessions extends Http2SessionManager {
   }
 
   override async request(...call: Parameters<Http2SessionManager["request"]>): Promise<ClientHttp2Stream> {
-    // Before a call on a connection that was silent, connect-node sends a PING. If a GOAWAY and a second call arrive
-    // before its response, connect-node connects twice, and the second call never ends. So that call waits here.
-    while (this.pendingPing !== undefined) await this.pendingPing;
     const timer = setTimeout(() => {
       if (this.state() !== "connecting") return;
       const error = new ConnectError(`connect ETIMEDOUT ${this.url}`, Code.Unavailable);
@@ -137,14 +153,9 @@ class Sessions extends Http2SessionManager {
       this.abort(error);
     }, connectMs);
     try {
-      const opening = super.request(...call);
-      if (this.state() === "verifying") {
-        const done = (): void => {
-          this.pendingPing = undefined;
-        };
-        this.pendingPing = opening.then(done, done);
-      }
-      const stream = await opening;
+      const stream = await super.request(...call);
+      this.requests++;
+      if (stream.session) this.watch(stream.session);
       // The response of a stream has a last message, which connect-node misses by itself.
       if (call[2]["content-type"] === "application/proto") failWhenCut(stream);
       return stream;
@@ -155,5 +166,29 @@ class Sessions extends Http2SessionManager {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  /**
+   * Closes a connection that does not answer a PING. The PINGs of connect-node are not used, because it forgets their time
+   * limit whenever a call ends, and then all later calls wait for ever. Seconds are counted by a timer, so that a blocked
+   * event loop is not taken for a silent server.
+   */
+  private watch(session: Http2Session): void {
+    if (this.watched.has(session)) return;
+    this.watched.add(session);
+    let [bytesRead, requests, silentSeconds] = [0, 0, 0];
+    const timer = setInterval(() => {
+      if (session.destroyed || session.closed) return clearInterval(timer); // after a GOAWAY, Node sends no PING
+      const isInUse = requests !== this.requests || this.state() === "open";
+      silentSeconds = bytesRead === session.socket.bytesRead ? silentSeconds + 1 : 0;
+      [bytesRead, requests] = [session.socket.bytesRead, this.requests];
+      // An idle connection gets its PING with the next call.
+      if (silentSeconds === pingAfterSeconds && !isInUse) silentSeconds--;
+      if (silentSeconds === pingAfterSeconds) session.ping(() => {});
+      if (silentSeconds < pingAfterSeconds + pingTimeoutSeconds) return;
+      const error = new ConnectError(`${this.url} does not respond`, Code.Unavailable);
+      this.gone(error); // also if no call has waited for so long
+      session.destroy(error);
+    }, 1000).unref();
   }
 }

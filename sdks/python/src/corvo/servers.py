@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -17,6 +18,7 @@ import grpc
 from .errors import CorvoError, error_of
 from .leader_probe import Metadata, probe_leader
 from .requests import MESSAGE_BYTES_MAX
+from .silence import SilenceWatch
 from .threads import threads_are_greenlets
 
 _OPTIONS = (
@@ -92,9 +94,9 @@ def _is_tls(url: str) -> bool:
 class Servers:
     """Chooses the node of a cluster that gets the calls. Threads may share it.
 
-    Any node takes any call, so the client stays with one until it fails, and then moves on to the next configured URL.
-    It also moves to the leader of its namespace when a node names it, which saves the cluster from forwarding every
-    call.
+    Any node takes any call, so the client stays with one until it fails or goes silent, and then moves on to another
+    configured URL. It also moves to the leader of its namespace when a node names it, which saves the cluster from
+    forwarding every call.
     """
 
     def __init__(self, urls: Sequence[str], tls: Tls) -> None:
@@ -107,6 +109,7 @@ class Servers:
         self._proxied = False
         self._methods: dict[tuple[str, str, str], Any] = {}
         self._channels: dict[str, Any] = {}
+        self._watches: dict[str, SilenceWatch | None] = {}
         self._pid = os.getpid()
         self._closed = False
         self.answered_at = 0.0
@@ -126,9 +129,7 @@ class Servers:
         """A call of a server. `kind`: `unary_unary`, `unary_stream` or `stream_unary`."""
         if self._closed:
             raise error_of("the client is closed", reason="CANCELLED", code="canceled")
-        if self._pid != os.getpid():  # a channel does not survive a fork
-            self._pid, self._methods, self._channels = os.getpid(), {}, {}
-            self._probing = threading.Lock()
+        self._forget_after_fork()
         found = self._methods.get((url, kind, path))
         if found is None:
             with self._lock:
@@ -139,13 +140,47 @@ class Servers:
                 self._methods[url, kind, path] = found
         return found
 
-    def _open(self, url: str) -> Any:
+    def _forget_after_fork(self) -> None:
+        """Neither channels nor threads survive a fork."""
+        if self._pid != os.getpid():
+            self._pid, self._methods, self._channels, self._watches = os.getpid(), {}, {}, {}
+            self._probing = threading.Lock()
+
+    def watch(self, url: str) -> SilenceWatch | None:
+        """Returns the watch for the calls to a server, or None if there is no other server to go to."""
+        self._forget_after_fork()
+        if url not in self._watches:
+            others = [other for other in self._urls if other != url]
+            watch = SilenceWatch(url, others, partial(self._open, shared=False), partial(self._leave_silent, url))
+            self._watches.setdefault(url, watch if others and not threads_are_greenlets() else None)
+        return self._watches[url]
+
+    def _leave_silent(self, url: str, other: str) -> None:
+        """Moves to a server that serves, and ends the calls that wait for the silent one."""
+        self._lost = (url, time.monotonic() + _LOST_S)
+        if url == self._current:
+            self._current, self._proxied = other, False
+        with self._lock:
+            self._methods = {key: method for key, method in self._methods.items() if key[0] != url}
+            channel = self._channels.pop(url, None)
+        if channel is not None:
+            channel.close()
+
+    @property
+    def closed(self) -> bool:
+        """Whether `close` was called."""
+        return self._closed
+
+    def _open(self, url: str, *, shared: bool = True) -> Any:
+        """Channels to one address share their connection unless `shared` is false."""
         parts = urlsplit(url)
         secure = parts.scheme == "https"
         host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
         target = f"{host}:{parts.port or (443 if secure else 80)}"
         local = parts.hostname in ("localhost", "::1") or str(parts.hostname).startswith("127.")
         options = [*_OPTIONS, ("grpc.enable_http_proxy", 0 if local else 1)]
+        if not shared:
+            options.append(("grpc.use_local_subchannel_pool", 1))
         return (
             grpc.secure_channel(target, self._tls.credentials(), options)
             if secure

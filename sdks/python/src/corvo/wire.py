@@ -17,7 +17,7 @@ import grpc
 from google.protobuf.message import Message
 from google.rpc import status_pb2
 
-from corvo.v1.worker_pb2 import ErrorDetail, LifecycleStreamResponse
+from corvo.v1.worker_pb2 import ErrorDetail, FetchBatchRequest, LifecycleStreamResponse
 
 from .advice import advised
 from .errors import CorvoError, error_of
@@ -115,7 +115,7 @@ class Awaiting:
         def wake(_: object) -> None:
             post(loop, lambda: None if ended.done() else ended.set_result(None))
 
-        with translated(self._servers, url):
+        with translated(self._servers, url, request, metadata):
             call = method.future(request, timeout=timeout, metadata=metadata)
             call.add_done_callback(wake)
             try:
@@ -188,7 +188,7 @@ class Blocking:
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         url = self._servers.current
-        with translated(self._servers, url):
+        with translated(self._servers, url, request, metadata):
             method = self._servers.method(url, "unary_unary", path, response.FromString)
             result, call = method.with_call(request, timeout=timeout, metadata=metadata)
             answer: Response = answered(self._servers, url, result, call, metadata)
@@ -239,7 +239,7 @@ class Cancellable(Blocking):
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
         url = self._servers.current
-        with translated(self._servers, url):
+        with translated(self._servers, url, request, metadata):
             # Read as a stream: a unary call whose answer comes twice would hang until its deadline.
             method = self._servers.method(url, "unary_stream", path, response.FromString)
             self._begun(method(request, timeout=timeout, metadata=metadata))
@@ -330,21 +330,40 @@ def answered(servers: Servers, url: str, answer: Any, call: Any, sent: Metadata)
 
 
 class translated:  # noqa: N801 - used like a function
-    """Turns errors of grpc into `CorvoError`, and tells the servers."""
+    """Turns errors of grpc into `CorvoError`, and tells the servers.
 
-    __slots__ = ("_servers", "_url")
+    If the call has a single `request` that does not wait for a job, the server is watched for silence meanwhile.
+    """
 
-    def __init__(self, servers: Servers, url: str) -> None:
-        self._servers, self._url = servers, url
+    __slots__ = ("_metadata", "_servers", "_url", "_watch")
+
+    def __init__(self, servers: Servers, url: str, request: object = None, metadata: Metadata = ()) -> None:
+        self._servers, self._url, self._metadata = servers, url, metadata
+        waits = isinstance(request, FetchBatchRequest) or getattr(request, "wait_ms", 0) > 0
+        self._watch = servers.watch(url) if isinstance(request, Message) and not waits else None
 
     def __enter__(self) -> None:
-        return None
+        if self._watch:
+            self._watch.sent(self._metadata)
 
     def __exit__(self, kind: object, thrown: BaseException | None, trace: object) -> None:
+        error = None
         if isinstance(thrown, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
             error = corvo_error(thrown, self._url)
-            self._servers.failed(self._url, error)
-            raise error from None
+        if self._watch:
+            self._watch.ended(timed_out=error is not None and error.reason == "TIMEOUT")
+        if error is None:
+            return
+        if not self._servers.closed and _is_of_closed_channel(thrown):
+            message = f"{self._url} does not serve calls, but another node does"
+            raise error_of(message, reason="UNAVAILABLE", code="unavailable") from None
+        self._servers.failed(self._url, error)
+        raise error from None
+
+
+def _is_of_closed_channel(thrown: object) -> bool:
+    message = (thrown.details() or "") if isinstance(thrown, grpc.Call) else str(thrown)
+    return "Channel closed" in message or "closed channel" in message
 
 
 def corvo_error(thrown: Exception, url: str) -> CorvoError:

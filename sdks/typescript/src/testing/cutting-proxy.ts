@@ -5,11 +5,14 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 export class CuttingProxy {
   /** True: what the server says goes nowhere. */
   mute = false;
+  /** How many connections it has accepted. */
+  connections = 0;
   private readonly sockets = new Set<Socket>();
   private constructor(private readonly server: Server) {}
 
   static async start(target: { host: string; port: number }): Promise<CuttingProxy> {
     const server = createServer((near) => {
+      proxy.connections++;
       const far = connect(target);
       for (const socket of [near, far]) {
         proxy.sockets.add(socket);

@@ -1,0 +1,109 @@
+package corvo_test
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	rpc "connectrpc.com/connect"
+	"corvo.dev/corvo"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+)
+
+// namedNode gives its jobs its name as their ID.
+type namedNode struct {
+	fakeServer
+	name  string
+	delay time.Duration // of each enqueue
+	// cutOff: it answers PINGs, but serves no read.
+	cutOff bool
+}
+
+func (n namedNode) Enqueue(context.Context, *rpc.Request[corvov1.EnqueueRequest]) (*rpc.Response[corvov1.EnqueueResponse], error) {
+	time.Sleep(n.delay)
+	return rpc.NewResponse(&corvov1.EnqueueResponse{JobId: n.name}), nil
+}
+
+func (n namedNode) GetServerInfo(
+	ctx context.Context, _ *rpc.Request[corvov1.GetServerInfoRequest],
+) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
+	if n.cutOff {
+		<-ctx.Done()
+	}
+	return rpc.NewResponse(&corvov1.GetServerInfoResponse{}), ctx.Err()
+}
+
+func (n namedNode) start(t *testing.T) string {
+	mux := http.NewServeMux()
+	mux.Handle(corvov1connect.NewWorkerServiceHandler(n))
+	server := httptest.NewUnstartedServer(mux)
+	server.Config.Protocols = new(http.Protocols)
+	server.Config.Protocols.SetUnencryptedHTTP2(true)
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// frozenNode accepts connections and never reads them, like a process that has been suspended.
+func frozenNode(t *testing.T) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	return "http://" + listener.Addr().String()
+}
+
+func enqueuedAt(t *testing.T, urls string) string {
+	client := connectTo(t, urls, corvo.WithPing(time.Hour, time.Hour))
+	added, err := client.Enqueue(t.Context(), corvo.To("q", 1))
+	must(t, err)
+	return added.ID
+}
+
+func TestACallMovesFromASilentNodeToOneThatServes(t *testing.T) {
+	t.Parallel()
+	if at := enqueuedAt(t, frozenNode(t)+","+frozenNode(t)+","+namedNode{name: "c"}.start(t)); at != "c" {
+		t.Error(at)
+	}
+}
+
+func TestASlowCallStaysWithANodeThatServes(t *testing.T) {
+	t.Parallel()
+	slow := namedNode{name: "a", delay: 1500 * time.Millisecond}
+	if at := enqueuedAt(t, slow.start(t)+","+namedNode{name: "b"}.start(t)); at != "a" {
+		t.Error(at)
+	}
+}
+
+func TestAnAcknowledgementMovesFromANodeThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	jobs := make(chan *frameAnswer, 1)
+	jobs <- leased(1)
+	close(jobs)
+	cutOff := namedNode{cutOff: true, fakeServer: fakeServer{answer: func(*frame) *frameAnswer { return <-jobs }}}
+	other := namedNode{fakeServer: fakeServer{answer: func(f *frame) *frameAnswer {
+		if len(f.Acks) == 0 {
+			return nil
+		}
+		return acked(f)
+	}}}
+	done := make(chan struct{})
+	worker := corvo.NewWorker(connectTo(t, cutOff.start(t)+","+other.start(t)), corvo.WithOnEvent(func(event corvo.WorkerEvent) {
+		if event.Type == corvo.EventAcked {
+			close(done)
+		}
+	}))
+	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
+	over := make(chan error)
+	go func() { over <- worker.Run(t.Context()) }()
+	select {
+	case <-done:
+	case <-time.After(25 * time.Second): // a frame without a response is sent again after 30 s in any case
+		t.Error("the acknowledgement stays with the node that is cut off")
+	}
+	worker.Stop()
+	must(t, <-over)
+}
