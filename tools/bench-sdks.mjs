@@ -12,6 +12,7 @@ Usage: npm run bench:sdks -- [flags]
 Examples:
   npm run bench:sdks -- --only "Go, worker" --runs 1       one row, under a minute
   npm run bench:sdks -- --only "raw|idle"                  without other job queues, and without Redis
+  npm run bench:sdks -- --only leader                      how long a write waits when the leader is paused or killed
 
   --runs N          how often each row is measured; the median counts (default: 3)
   --seconds N       how long each run of a rate lasts about (default: 3)
@@ -22,7 +23,7 @@ Examples:
   --json            print the report as JSON
   -h, --help        this text
 
-Plan ten minutes for all rows; the first run also installs the other job queues and, if it is missing, Redis, in .cache. Nothing else should
+Plan twenty minutes for all rows; the first run also installs the other job queues and, if it is missing, Redis, in .cache. Nothing else should
 run meanwhile. Needs Go and Python.
 `;
 

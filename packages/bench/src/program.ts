@@ -34,6 +34,26 @@ export async function idleMemory(program: Program, env: Environment): Promise<nu
   return Math.round(megabytes);
 }
 
+/** Runs a program that adds a job whenever `use` asks for one. `enqueue` resolves when the job is acknowledged. */
+export async function withProducer<T>(
+  program: Program,
+  env: Environment,
+  use: (enqueue: () => Promise<unknown>) => Promise<T>,
+): Promise<T> {
+  const child = started(program, ["produce"], env);
+  const over = ended(child, ["produce"]);
+  const lines = createInterface({ input: child.stdout as NodeJS.ReadableStream });
+  try {
+    return await use(() => {
+      child.stdin?.write("\n");
+      return Promise.race([once(lines, "line"), over]);
+    });
+  } finally {
+    child.stdin?.end();
+    await over;
+  }
+}
+
 /** The next message of a forked process. Rejects if it ends without one. */
 export function answerOf(child: ChildProcess): Promise<unknown> {
   return new Promise((resolve, reject) => {

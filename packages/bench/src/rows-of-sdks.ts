@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { failover, failovers, type LeaderFault } from "./failover.js";
 import { idleMemory, outputOf, type Program } from "./program.js";
 import { Redis } from "./redis.js";
 import type { ServerProcess } from "./server-process.js";
@@ -54,6 +55,8 @@ interface On {
   bed: TestBed;
   server: ServerProcess;
   programs: Programs;
+  /** A directory for additional data. */
+  home: string;
   /** Only if a peer is measured. */
   redis: Redis | undefined;
 }
@@ -70,6 +73,15 @@ export function sdkRows(): SdkRow[] {
     (Object.keys(limits) as Sdk[]).map((sdk) => row(sdk, limits[sdk]));
   const more = ([must, aim]: [number, number]) => ({ unit: "%", more: true, must, aim });
   const less = (unit: string, [must, aim]: [number, number]) => ({ unit, more: false, must, aim });
+  const leaderFails = (fault: LeaderFault, seconds: [number, number]) =>
+    each((sdk, { name }) => ({
+      ...less("s", seconds),
+      name: `${name}, leader ${fault}, next acknowledged write, median of ${failovers}`,
+      needs: [sdk],
+      once: true,
+      run: ({ bed, home, programs }) =>
+        failover(bed.options.corvo, join(home, `${sdk}-${fault}`), programs[sdk], fault),
+    }));
   return [
     ...each((sdk, { name, latencyMs }) => ({
       ...less("ms", latencyMs),
@@ -105,6 +117,8 @@ export function sdkRows(): SdkRow[] {
       needs: [sdk, peer, "redis"],
       run: (on) => against(on, sdk),
     })),
+    ...leaderFails("paused", [2, 1.5]),
+    ...leaderFails("killed", [1, 0.3]),
   ];
 }
 
@@ -115,7 +129,7 @@ export function sdkGroup(bed: TestBed, programs: Programs): Group<On> {
     prepare: async (server, home) => {
       await bed.warm(server);
       const redis = programs.redis && (await Redis.start(programs.redis, join(home, "redis")));
-      return { bed, server, programs, redis };
+      return { bed, server, programs, home, redis };
     },
     end: async ({ redis }) => redis?.stop(),
     rows: sdkRows(),

@@ -106,10 +106,18 @@ async def idle(client: corvo.Client, _: int) -> None:
         await asyncio.to_thread(sys.stdin.read)
 
 
+async def produce(client: corvo.Client, _: int) -> None:
+    """Adds a job for each line of stdin, and prints a line when it is acknowledged."""
+    while await asyncio.to_thread(sys.stdin.readline):
+        await client.enqueue("bench.failover", PAYLOAD)
+        print("{}", flush=True)
+
+
 async def main(what: str, count: str = "0") -> None:
     """Runs one of the functions above."""
+    functions = {"work": work, "enqueue": enqueue, "latency": latency, "idle": idle, "produce": produce}
     async with corvo.connect() as client:
-        measured = await {"work": work, "enqueue": enqueue, "latency": latency, "idle": idle}[what](client, int(count))
+        measured = await functions[what](client, int(count))
     if measured:
         print(json.dumps(measured))
 

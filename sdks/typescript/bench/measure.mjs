@@ -1,6 +1,7 @@
 // Measures one thing for `npm run bench:sdks`, and prints it as a line of JSON.
 //   node sdks/typescript/bench/measure.mjs work 50000      (with as many jobs in the queue bench.worker)
 import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, Worker } from "@corvo/sdk";
 
@@ -85,7 +86,15 @@ async function idle() {
   await run;
 }
 
+/** Adds a job for each line of stdin, and prints a line when it is acknowledged. */
+async function produce() {
+  for await (const _ of createInterface({ input: process.stdin })) {
+    await client.enqueue("bench.failover", payload);
+    console.log("{}");
+  }
+}
+
 const [what, count] = process.argv.slice(2);
-const measured = await { work, enqueue, latency, idle }[what](Number(count));
+const measured = await { work, enqueue, latency, idle, produce }[what](Number(count));
 if (measured) console.log(JSON.stringify(measured));
 client.close();

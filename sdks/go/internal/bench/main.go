@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,6 +44,8 @@ func main() {
 		latency(client, jobs)
 	case "idle":
 		idle(client)
+	case "produce":
+		produce(client)
 	}
 }
 
@@ -161,4 +164,13 @@ func idle(client *corvo.Client) {
 		worker.Stop()
 	}()
 	must(worker.Run(context.Background()))
+}
+
+// produce adds a job for each line of stdin, and prints a line when it is acknowledged.
+func produce(client *corvo.Client) {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		_, err := client.Enqueue(context.Background(), corvo.To("bench.failover", payload))
+		must(err)
+		fmt.Println("{}")
+	}
 }
