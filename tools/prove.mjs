@@ -15,6 +15,10 @@ const parts = {
       "three real nodes with one shard and then with four, whose processes, networks, disks, clocks and power fail",
     files: /^conformance\/test\/cluster\/faults\./,
   },
+  space: {
+    about: "a real server fills its disk 20 times with different loads, restarts and recovers (needs root on Linux)",
+    files: /\/disk-filling\./,
+  },
   shards: {
     about: "the server with several shards",
     files: /shard/,
@@ -117,7 +121,8 @@ main(
       const { about, script } = parts[name];
       const files = testFiles.filter((file) => findPart(file) === name);
       if (files.length === 0) throw new Error(`no test file belongs to the part "${name}"`);
-      const env = { CORVO_PROVE_SECONDS: String(secondsPerFile(files, seconds)), CORVO_FROM_SEED: String(seed) };
+      const perFile = secondsPerFile(files, seconds);
+      const env = { CORVO_PROVE_SECONDS: String(perFile), CORVO_FROM_SEED: String(seed) };
       await step(`${name}: ${about}`, async () => {
         const paths = files.map((file) => join(root, file));
         await run("vitest", ["run", `--maxWorkers=${workers}`, "--disableConsoleIntercept", ...paths], { env }).catch(

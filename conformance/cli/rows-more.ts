@@ -236,6 +236,14 @@ export const more: readonly CliRow[] = [
   },
   { command: "doctor", cases: [{ line: "doctor -o json", around: wellMachine, json: { findings: anything } }] },
   {
+    command: "purge",
+    cases: [
+      { line: "purge", out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n" },
+      { line: "purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*add --yes/ },
+      { line: "purge --older-than 0s --dry-run", out: "would be done; nothing was changed (dry run)\n" },
+    ],
+  },
+  {
     command: "backup, restore, verify",
     cases: [
       { line: "backup b.backup -o name", out: "b.backup\n" },

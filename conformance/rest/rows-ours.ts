@@ -21,6 +21,14 @@ export const oursRows: readonly Row[] = [
   { method: "GET", path: "//readyz", cases: [{ what: "ready", status: 200, answers: { status: "ok" } }] },
   {
     method: "POST",
+    path: "/admin/purge",
+    cases: [
+      { what: "nothing has expired", status: 200, answers: { completed: 0, dead: 0, cancelled: 0 } },
+      { what: "not a duration", body: { older_than: "soon" }, status: 400, error: /older_than must be a duration/ },
+    ],
+  },
+  {
+    method: "POST",
     path: "/cluster/transfer",
     cases: [{ what: "from the only node", status: 409, code: "WRONG_STATE" }],
   },

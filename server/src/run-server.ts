@@ -14,6 +14,7 @@ import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
 import { sumOver } from "./shards/shard.js";
+import { startReclaiming } from "./space/reclaimer.js";
 import { assertAddressFree } from "./startup/address-free.js";
 import { announceReady, announceStart, urlOf, warnIfShardsAreIdle } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
@@ -168,6 +169,7 @@ export async function startServer(
     await groups[0].namespaces.catchUp();
     const observers = closers.add(await observe(groups));
     closers.add(startTimers(groups));
+    const { reclaimers } = closers.add(startReclaiming(groups));
     closers.add(startArtifactSweeps(groups));
     void early?.close();
     const { address, connectionFailed } = closers.add(await listen(groups, observers, restart, port));
@@ -185,6 +187,7 @@ export async function startServer(
       ...shards.map(({ replica }) => replica),
       ...shards.flatMap(({ bulk }) => bulk ?? []),
       ...observers.background,
+      ...reclaimers,
       ...shards.flatMap(({ view }) => view ?? []),
     ];
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);

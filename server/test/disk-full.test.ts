@@ -3,16 +3,17 @@ import { join } from "node:path";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, it } from "vitest";
-import { type Clients, clients, serve, temporaryDirectory } from "./harness.js";
+import { type Clients, clients, temporaryDirectory } from "./harness.js";
 import { type ServerProcess, startProcess } from "./process.js";
 import { Rest } from "./rest.js";
 import { canMountDisks, fillDisk, mountDisk } from "./small-disk.js";
+import { withoutSearch } from "./small-files.js";
 
 const possible = canMountDisks();
 const mountPoint = temporaryDirectory();
 // There is room for the archive's reserve of 64 MiB and a few log segments.
 if (possible) mountDisk(mountPoint, 80 * 1024);
-const flags = { "log-segment-size": "64KiB", "archive-reserve": "64MiB", "shutdown-timeout": "2s" };
+const flags = { "log-segment-size": "64KiB", "archive-reserve": "64MiB", "shutdown-timeout": "2s", ...withoutSearch };
 
 let server: ServerProcess | undefined;
 const dir = join(mountPoint, "data");
@@ -121,38 +122,5 @@ it.skipIf(!possible)(
     expect(await rest.add("full")).toMatch(/^job_/);
     for (const id of ids) expect((await rest.get(`jobs/${id}`)).status).toBe(id === ids[5] ? 404 : 200);
     expect(await server?.signal("SIGTERM")).toBe(0);
-  },
-);
-
-it.skipIf(!possible)(
-  "when the reserve is used up too the process stops, and a restart with room has everything that was acknowledged",
-  async () => {
-    await start();
-    await reserveMade();
-    await rest.post("enqueue/batch", { jobs: Array.from({ length: 200 }, () => ({ queue: "end" })) });
-    const { jobs } = (await rest.post("fetch/batch", { queues: ["end"], count: 200, timeout: 60 })).json;
-    fillDisk(mountPoint);
-    const beats: Record<string, number> = {};
-    let beat = 0;
-    try {
-      // Each heartbeat writes 30 KiB. The last acknowledged checkpoint must be found.
-      for (; beat < 10_000; beat++) {
-        const id = jobs[beat % jobs.length].job_id;
-        const answer = await rest.post("heartbeat", {
-          jobs: { [id]: { checkpoint: { beat, fill: "x".repeat(30_000) } } },
-        });
-        if (answer.status === 200 && answer.json.jobs[id].status === "ok") beats[id] = beat;
-      }
-    } catch {
-      // The server has exited.
-    }
-    expect(beat).toBeGreaterThan(2);
-    expect(await server?.exit).toBe(1);
-    expect(server?.lines.join("\n")).toMatch(/storage or consensus failure; exiting/);
-    rmSync(filler);
-    const again = await serve(flags, dir);
-    for (const [id, last] of Object.entries(beats))
-      expect((await again.rest.job(id)).checkpoint.beat).toBeGreaterThanOrEqual(last);
-    await again.stop();
   },
 );

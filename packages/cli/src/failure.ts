@@ -159,7 +159,7 @@ function hintOf(answer: RefusalAnswer, exitCode: number): string | undefined {
     case "OUTCOME_UNKNOWN":
       return "it may have happened: look first, or repeat it with the same --request-id";
     case "DISK_FULL":
-      return "free space on the server's disk; fetch, ack, cancel and delete still work";
+      return "delete old finished jobs with corvo purge --older-than 24h, or enlarge the server's disk";
     case "MEMORY_FULL":
       return "let workers catch up, or raise --max-memory on the server";
     case "RATE_LIMITED":

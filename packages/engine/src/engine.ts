@@ -2,7 +2,7 @@ import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import { dryRun } from "./dry-run.js";
 import { ensure, InvariantBroken } from "./invariant.js";
-import { purgeEnded } from "./leader/purge.js";
+import { isPurgeable, purgeEnded } from "./leader/purge.js";
 import { reachLevel } from "./level.js";
 import { compactBytesMax, entryWorkMax, entryWorkOfEvent, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
@@ -251,6 +251,12 @@ export class Engine extends Reads {
     const { rows, bytes } = fetch.stillLeased(s);
     const refusal = this.repeated.refusal(s.tenant.namespace, s.events.actor, answer.length + bytes, s.logTimeMs);
     return refusal ?? fetch.write(s, c.verb, rows);
+  }
+
+  /** Reports whether a purge that also drops deleted jobs would free any disk space. */
+  canPurge(endedBeforeMs: number): boolean {
+    const [oldest] = this.state.archive.segments;
+    return oldest !== undefined && isPurgeable(this.state, oldest, endedBeforeMs, true);
   }
 
   /** Highest engine level of the entries that were applied. */

@@ -1,5 +1,23 @@
 import type { Engine } from "@corvo/engine";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { type Refusal, refuse, Verb } from "@corvo/protocol";
+import type { Command } from "./commands.js";
+
+/** These free space or repair the cluster, so they may use the end of the log's reserve. */
+const emergencyVerbs: ReadonlySet<Verb> = new Set([
+  Verb.PURGE,
+  Verb.CLEAR_QUEUE,
+  Verb.DESTROY_QUEUE,
+  Verb.SET_MEMBER,
+  Verb.REMOVE_MEMBER,
+]);
+
+/** Rejects a command that would use up the log's reserve. A log without any room stops the node and keeps it from starting. */
+export function logFullRefusal({ verb, body }: Command, roomBytes = Number.POSITIVE_INFINITY): Refusal | undefined {
+  if (body.length <= roomBytes || emergencyVerbs.has(verb)) return undefined;
+  const message =
+    "the data disk is full and its reserve is used up; free space with `corvo purge`, or enlarge the disk";
+  return refuse("DISK_FULL", message, { retryAfterMs: 1000 });
+}
 
 /** Decides whether disk and memory have room for new jobs. */
 export class Capacity {

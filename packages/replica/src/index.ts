@@ -27,7 +27,7 @@ export {
 export { copiedContent } from "./copied-snapshots.js";
 export { type Calendar, CronScheduler } from "./cron-scheduler.js";
 export type { WaitingFetch } from "./fetch-waiters.js";
-export { internalCommand } from "./internal-commands.js";
+export { internalCommand, purgeCommand } from "./internal-commands.js";
 export { type Levels, programLevels } from "./level.js";
 export type { FetchReply } from "./long-polls.js";
 export { type OpenedReplica, type OpenReplicaOptions, openReplica } from "./open.js";

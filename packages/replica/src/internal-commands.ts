@@ -4,7 +4,7 @@ import {
   encodePurgeCommand,
   encodeStateHashCommand,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import type { Verb } from "@corvo/protocol";
+import { Verb } from "@corvo/protocol";
 import type { Command } from "./commands.js";
 
 /** Commands of the leader itself, without a caller. */
@@ -18,10 +18,17 @@ export function leadershipBody(pauseMs: number): Uint8Array {
   return w.copy();
 }
 
-export function purgeBody(endedBeforeMs: number): Uint8Array {
-  const w = new Writer(16);
-  encodePurgeCommand(w, { endedBeforeMs });
-  return w.copy();
+/** See `PurgeCommand` in log.proto. */
+export interface Purge {
+  endedBeforeMs: number;
+  segmentSpanMs?: number;
+  dropsDeleted?: boolean;
+}
+
+export function purgeCommand(what: Purge): Command {
+  const w = new Writer(32);
+  encodePurgeCommand(w, what);
+  return internalCommand(Verb.PURGE, w.copy());
 }
 
 export function stateHashBody(index: number, hashLow: number, hashHigh: number): Uint8Array {

@@ -155,7 +155,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     offerSnapshot: (index, archiveEnd) => offerSnapshot(source, index, archiveEnd),
     takeSnapshot: async (ask) => {
       superseded = true;
-      await source.snapshotter.settled();
+      await source.snapshotter.stop();
       const offered = await ask(engine.archiveEnd);
       return offered !== undefined && takeSnapshot({ raft, snapshots, archive }, offered);
     },

@@ -29,6 +29,8 @@ export interface ReplicaOptions {
   entryCommandsMax?: number;
   /** True: the disk has no space beyond the reserve. New jobs are then refused; acks, deletes and cancels continue. */
   diskPressure: () => boolean;
+  /** How many bytes the commands of callers may still add to the log. Default: no limit. */
+  logRoomBytes?: () => number;
   /** Computes the slots of cron expressions. Without it, schedules with a cron expression do not run. */
   calendar?: Calendar;
   /** A longer gap between two entries counts as a pause of the server. See `Pauses`. Default: 1.5 s. */

@@ -2,7 +2,7 @@ import type { Engine } from "@corvo/engine";
 import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
 import type { FinishedJobs } from "./archive-lookup.js";
-import { Capacity } from "./capacity.js";
+import { Capacity, logFullRefusal } from "./capacity.js";
 import { HandOver } from "./cluster/hand-over.js";
 import { InFlight } from "./cluster/in-flight.js";
 import { Leadership } from "./cluster/leadership.js";
@@ -12,7 +12,7 @@ import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
 import { FetchWaiters } from "./fetch-waiters.js";
-import { internalCommand, leadershipBody, purgeBody } from "./internal-commands.js";
+import { internalCommand, leadershipBody, type Purge, purgeCommand } from "./internal-commands.js";
 import { Level } from "./level.js";
 import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
@@ -168,7 +168,11 @@ export class Replica {
 
   /** Executes a command. `reply` is called exactly once, later. */
   submit(command: Command, reply: Reply): void {
-    const reason = this.level.refusal(command) ?? this.notServing() ?? this.closed;
+    const reason =
+      this.level.refusal(command) ??
+      this.notServing() ??
+      this.closed ??
+      logFullRefusal(command, this.options.logRoomBytes?.());
     if (reason !== undefined) return reply.refused(reason);
     // One client may fill half of the queue.
     const waiting = Math.max(this.pending, 2 * this.fair.waitingOf(command.client));
@@ -401,12 +405,12 @@ export class Replica {
     if (this.serving) this.add(internalCommand(verb, body), undefined);
   }
 
-  /** Proposes to delete finished jobs that ended before this time. */
-  purge(endedBeforeMs: number): void {
+  /** Proposes to delete finished jobs. */
+  purge(what: Purge): void {
     if (!this.serving) return;
     this.counters.purges++;
     this.counters.lastPurgeMs = this.clock.nowMs();
-    this.add(internalCommand(Verb.PURGE, purgeBody(endedBeforeMs)), undefined);
+    this.add(purgeCommand(what), undefined);
   }
 
   private stopServing(): void {

@@ -37,6 +37,12 @@ export class Snapshotter {
   latestMs = 0;
   kept = 0;
   private running: Promise<void> | undefined;
+  private trimming: Promise<void> | undefined;
+  /** The index of the snapshot before which `freeSpace` has deleted everything. */
+  private trimmedIndex = 0;
+  /** Monotonic time before which `freeSpace` writes no further snapshot. */
+  private restUntilMs = 0;
+  private isStopped = false;
   /** While above 0, only callers of `cut` start a snapshot. */
   private holds = 0;
   private lastIndex: number;
@@ -70,15 +76,15 @@ export class Snapshotter {
     return logBytesMin === 0 || since >= Math.max(logBytesMin, engine.stateBytes) || clock.monotonicMs() >= this.oldMs;
   }
 
-  /** Cuts a snapshot now. Resolves when it is durable and the log before it is deleted. */
-  cut(): Promise<void> {
+  /** Cuts a snapshot now. Resolves when it is durable and the log before it is deleted. `isQuiet`: a full disk is not reported. */
+  cut({ isQuiet = false } = {}): Promise<void> {
     const startMs = this.o.clock.monotonicMs();
     this.running ??= this.cutOnce()
       .catch((cause: unknown) => {
         // A full disk prevents this snapshot, but does not stop the node: the log is kept, and the next attempt follows
         // after as many entries again.
-        if (isDiskFull(cause)) this.o.onNoRoom?.(cause);
-        else this.o.onFatal(cause);
+        if (!isDiskFull(cause)) this.o.onFatal(cause);
+        else if (!isQuiet) this.o.onNoRoom?.(cause);
       })
       .finally(() => {
         this.running = undefined;
@@ -86,6 +92,34 @@ export class Snapshotter {
         this.oldMs = endMs + Math.max(oldAfterMs, 50 * (endMs - startMs));
       });
     return this.running;
+  }
+
+  /**
+   * Call it regularly while disk space is short. It deletes the fallback snapshot and all of the log that the latest snapshot
+   * contains, and writes a new snapshot for the next call. By then followers have those entries, so they do not need a copy.
+   * Returns false if there was no room for the new snapshot.
+   */
+  async freeSpace(): Promise<boolean> {
+    const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
+    const { clock, engine, onFatal } = this.o;
+    if (isBusy()) return true;
+    this.trimming = this.trim().catch(onFatal);
+    await this.trimming;
+    const startMs = clock.monotonicMs();
+    if (isBusy() || startMs < this.restUntilMs) return true;
+    const index = engine.appliedIndex;
+    await this.cut({ isQuiet: true });
+    this.restUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
+    return (this.latest?.index ?? 1) >= index;
+  }
+
+  private async trim(): Promise<void> {
+    const index = this.latest?.index ?? 0;
+    if (index <= this.trimmedIndex) return;
+    this.trimmedIndex = index;
+    await this.o.snapshots.prune(index);
+    this.kept = 1;
+    await this.o.raft.compact(index, 0);
   }
 
   /** The latest snapshot cannot be read any more: the next call of `cut` writes a new one. */
@@ -96,6 +130,7 @@ export class Snapshotter {
 
   /** Cuts no more snapshots. Resolves after a running one has finished. */
   stop(): Promise<void> {
+    this.isStopped = true;
     this.cancelFirst();
     return this.settled();
   }
@@ -116,6 +151,7 @@ export class Snapshotter {
 
   /** Waits for a running snapshot. */
   async settled(): Promise<void> {
+    await this.trimming;
     await this.running;
   }
 
@@ -156,6 +192,7 @@ export class Snapshotter {
     } finally {
       cut.release();
     }
+    await this.trimming;
     await snapshots.prune();
     this.kept = Math.min(this.kept + 1, 2);
     // Deletes the log before the older of the two snapshots, so that the node can start from either of them.

@@ -1,4 +1,4 @@
-import { writeDroppedMark, writeSyncedMark } from "./archive-mark.js";
+import { overwriteMark, writeDroppedMark, writeSyncedMark } from "./archive-mark.js";
 import { ArchiveReserve } from "./archive-reserve.js";
 import { archiveSegmentName } from "./archive-scan.js";
 import type { ArchivePlace } from "./archive-store.js";
@@ -40,7 +40,7 @@ export class ArchiveFiles {
   }
 
   async create(number: number): Promise<DiskFile> {
-    const file = await this.disk.open(this.path(number), "create");
+    const file = await this.withReserve(() => this.disk.open(this.path(number), "create"));
     this.#namesUnsynced = true;
     return file;
   }
@@ -96,7 +96,7 @@ export class ArchiveFiles {
       return await run();
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      if (!(await this.reserve.release())) throw new DiskFull();
+      if (!(await this.releaseReserve())) throw new DiskFull();
     }
     try {
       return await run();
@@ -105,9 +105,27 @@ export class ArchiveFiles {
     }
   }
 
+  /** Frees the space of the reserve. Returns false if it took none. */
+  async releaseReserve(): Promise<boolean> {
+    if (!(await this.reserve.release())) return false;
+    // Dropping segments is the way out of a full disk, so their mark gets its block while there is one.
+    if (!(await this.disk.exists(`${this.directory}/dropped`)))
+      await writeDroppedMark(this.disk, this.directory, this.identity, 0).catch((error) => {
+        if (!isNoSpace(error)) throw error;
+      });
+    return true;
+  }
+
+  #writeMark(write: (how?: typeof overwriteMark) => Promise<void>): Promise<void> {
+    return this.withReserve(write).catch((error) => {
+      if (!(error instanceof DiskFull)) throw error;
+      return write(overwriteMark);
+    });
+  }
+
   markSynced(place: ArchivePlace): Promise<void> {
     this.#synced = place;
-    return this.withReserve(() => writeSyncedMark(this.disk, this.directory, this.identity, place));
+    return this.#writeMark((how) => writeSyncedMark(this.disk, this.directory, this.identity, place, how));
   }
 
   /**
@@ -115,7 +133,7 @@ export class ArchiveFiles {
    * segment that was ever dropped.
    */
   async markDropped(numbers: readonly number[], last: number): Promise<void> {
-    await this.withReserve(() => writeDroppedMark(this.disk, this.directory, this.identity, last));
+    await this.#writeMark((how) => writeDroppedMark(this.disk, this.directory, this.identity, last, how));
     const synced = this.#synced;
     if (synced !== undefined && numbers.includes(synced.segment))
       await this.markSynced({ segment: synced.segment + 1, offset: 0 });

@@ -3,6 +3,7 @@ import { getU64, putU64 } from "./batch-record.js";
 import { checksum } from "./checksum.js";
 import { type Disk, readWholeFile, writeWholeFile } from "./disk.js";
 import type { StorageIdentity } from "./identity.js";
+import { DiskFull } from "./log-store.js";
 
 /**
  * The file `synced` of an archive: u64 segment · u64 offset · u32 CRC. Everything before this place is durable, so
@@ -15,8 +16,9 @@ export function writeSyncedMark(
   directory: string,
   identity: StorageIdentity,
   place: ArchivePlace,
+  write = writeWholeFile,
 ): Promise<void> {
-  return writeMark(disk, `${directory}/synced`, identity, place);
+  return write(disk, `${directory}/synced`, encodeMark(identity, place));
 }
 
 /** Undefined: never synced. A string: the error in the file. */
@@ -37,8 +39,9 @@ export function writeDroppedMark(
   directory: string,
   identity: StorageIdentity,
   segment: number,
+  write = writeWholeFile,
 ): Promise<void> {
-  return writeMark(disk, `${directory}/dropped`, identity, { segment, offset: 0 });
+  return write(disk, `${directory}/dropped`, encodeMark(identity, { segment, offset: 0 }));
 }
 
 /** Undefined: no segment was dropped. A string: the error in the file. */
@@ -50,13 +53,25 @@ export function readDroppedMark(
   return readMark(disk, `${directory}/dropped`, identity);
 }
 
-async function writeMark(disk: Disk, path: string, identity: StorageIdentity, place: ArchivePlace): Promise<void> {
+/** The last resort on a full disk, because it needs no new block. A mark is much smaller than a sector, which disks write as a whole. */
+export async function overwriteMark(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
+  if (!(await disk.exists(path))) throw new DiskFull();
+  const file = await disk.open(path, "write");
+  try {
+    await file.write([bytes], 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+function encodeMark(identity: StorageIdentity, place: ArchivePlace): Uint8Array {
   const bytes = new Uint8Array(markBytes);
   const view = new DataView(bytes.buffer);
   putU64(view, 0, place.segment);
   putU64(view, 8, place.offset);
   view.setUint32(16, checksum(bytes.subarray(0, 16), seedOf(identity)), true);
-  await writeWholeFile(disk, path, bytes);
+  return bytes;
 }
 
 async function readMark(

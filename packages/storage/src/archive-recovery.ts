@@ -79,6 +79,7 @@ export async function reopenTail(files: ArchiveFiles, end: ArchivePlace): Promis
   await file.sync();
   const tail = new ArchiveTail(end.segment, seedOf(encodeSegmentHeader(identity)), { index, end: end.offset, chain });
   tail.file = file;
+  tail.hasHeader = true;
   return tail;
 }
 
@@ -86,11 +87,7 @@ export async function reopenTail(files: ArchiveFiles, end: ArchivePlace): Promis
  * Creates the last segment again, without its records: the snapshot ends in a segment that was dropped later. Replay
  * appends to it and drops it again; nothing reads the missing records until then.
  */
-export async function recreateTail(files: ArchiveFiles, end: ArchivePlace): Promise<ArchiveTail> {
-  const header = encodeSegmentHeader(archiveSegmentIdentity(files.identity, end.segment));
-  const seed = seedOf(header);
-  const tail = new ArchiveTail(end.segment, seed, { index: new ArchiveIndex(), end: end.offset, chain: seed });
-  tail.file = await files.create(end.segment);
-  await files.write(tail.file, [header], 0);
-  return tail;
+export function recreateTail(files: ArchiveFiles, end: ArchivePlace): ArchiveTail {
+  const seed = seedOf(encodeSegmentHeader(archiveSegmentIdentity(files.identity, end.segment)));
+  return new ArchiveTail(end.segment, seed, { index: new ArchiveIndex(), end: end.offset, chain: seed });
 }

@@ -26,7 +26,7 @@ export class ArchiveReserve {
     return this.#released ? "reserve" : this.#making === undefined || this.#missed ? "exhausted" : "none";
   }
 
-  /** Creates the file if it is missing and the disk has room for two of them. Rejects only if the disk fails. */
+  /** Creates the file if it is missing and there is room. Rejects only if the disk fails. */
   refill(): Promise<void> {
     if (this.#held) return Promise.resolve();
     this.#making ??= this.#make().finally(() => {
@@ -59,7 +59,8 @@ export class ArchiveReserve {
       this.#held = true; // the file gets its final name when it is complete
       return;
     }
-    if ((await this.disk.freeBytes()) < this.bytes * (this.#released ? 2 : 1)) {
+    // Without some room beside it, the next write would release the file again.
+    if ((await this.disk.freeBytes()) < this.bytes * (this.#released ? 1.125 : 1)) {
       this.#missed = true;
       return;
     }

@@ -270,7 +270,7 @@ describe("archive segments", () => {
     await keeper.check(store);
   });
 
-  it("live on the reserve when the disk is full, and then stop with DiskFull", async () => {
+  it("live on the reserve when the disk is full, and then keep records in memory until there is room", async () => {
     const disk = await made(1);
     const store = await open(disk, { reserveBytes: 20_000 });
     await store.refill();
@@ -298,6 +298,44 @@ describe("archive segments", () => {
         }
       })(),
     ).rejects.toThrow(DiskFull);
-    await expect(store.close()).rejects.toThrow(DiskFull);
+    for (let seq = 60; seq < 90; seq++) keeper.append(store, seq, sampleBytes(1000, seq));
+    await store.refill();
+    expect(store.pressure).toBe("exhausted");
+    await keeper.check(store);
+    disk.capacityBytes += 200_000;
+    await store.refill();
+    expect(store.pressure).toBe("none");
+    await store.sync();
+    await store.close();
+    const again = await open(disk);
+    await again.rewindTo(keeper.end);
+    await keeper.check(again);
+  });
+
+  it("open and drop segments on a disk without a single free byte", async () => {
+    const disk = await made(1);
+    const store = await open(disk, { reserveBytes: 20_000 });
+    await store.refill();
+    await store.rewindTo({ segment: 1, offset: 0 });
+    const keeper = new PlaceKeeper(9000);
+    keeper.append(store, 1, sampleBytes(1000, 1));
+    await store.sync();
+    const synced = { ...keeper.end };
+    disk.capacityBytes = disk.usedBytes;
+    for (let seq = 2; seq < 60; seq++) keeper.append(store, seq, sampleBytes(1000, seq));
+    await expect(store.sync()).rejects.toThrow(DiskFull);
+    disk.capacityBytes = disk.usedBytes;
+    await store.dropSegments(Array.from({ length: keeper.end.segment }, (_, i) => i + 1));
+    await store.refill();
+    await store.sync();
+    expect(disk.files().filter((path) => path.endsWith(".seg") && path.includes("archive"))).toEqual([]);
+    await store.close();
+
+    disk.capacityBytes = disk.usedBytes;
+    const again = await open(disk, { reserveBytes: 20_000 });
+    await again.rewindTo(synced);
+    again.append(synced, 2, sampleBytes(1000, 2));
+    expect((await again.find(2))?.bytes).toEqual(sampleBytes(1000, 2));
+    await again.close();
   });
 });

@@ -43,7 +43,7 @@ export interface ArchiveStore {
    * `ArchiveDamaged`.
    */
   recordsBetween(from: ArchivePlace, to: ArchivePlace): AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }>;
-  /** Makes all appended records durable. */
+  /** Makes all appended records durable. Rejects with `DiskFull` while some of them wait for room. */
   sync(): Promise<void>;
   /** Deletes whole segments. The open segment can be among them if nothing will be appended to it. */
   dropSegments(segments: readonly number[]): Promise<void>;

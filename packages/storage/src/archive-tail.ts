@@ -31,6 +31,7 @@ export class ArchiveTail {
   /** Checksum of the last record. */
   chain: number;
   file: DiskFile | undefined;
+  hasHeader = false;
   #current: Slab | undefined;
   #full: Slab[] = [];
   #writing: Slab[] = [];
@@ -101,6 +102,12 @@ export class ArchiveTail {
     this.#writing = this.#writing.filter((slab) => !part.slabs.includes(slab));
     for (const slab of part.slabs)
       if (slab.bytes.length === slabBytes && this.#spare.length < spareSlabsMax) this.#spare.push(slab.bytes);
+  }
+
+  /** The disk had no room for this part, so `takeUnwritten` returns it again. */
+  notWritten(part: UnwrittenPart): void {
+    this.#writing = this.#writing.filter((slab) => !part.slabs.includes(slab));
+    this.#full.unshift(...part.slabs);
   }
 
   /** Returns a copy of a record that is not in the file yet. Undefined: it is in the file, or not in this segment. */

@@ -54,9 +54,9 @@ export interface StorageOptions {
 }
 
 export interface Storage {
-  readonly log: LogStore & { readonly counters: LogCounters };
+  readonly log: LogStore & { readonly counters: LogCounters; readonly roomBytes: number };
   /** Call `rewindTo` before any other method. */
-  readonly archive: ArchiveStore & ArchiveExport;
+  readonly archive: ArchiveStore & ArchiveExport & Pick<ArchiveSegments, "releaseReserve">;
   readonly snapshots: SnapshotStore;
   readonly identity: DirectoryIdentity;
   readonly found: { /** It was made just now. */ fresh: boolean; log: LogFound };

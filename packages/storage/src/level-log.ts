@@ -85,6 +85,11 @@ export class LevelLog implements LogStore, SpaceReserve {
     return this.#pressure;
   }
 
+  /** See `SegmentLog.roomBytes`. */
+  get roomBytes(): number {
+    return this.#pressure === "exhausted" ? 0 : Number.POSITIVE_INFINITY;
+  }
+
   /** LevelDB has no reserve, so the free space on the disk is used instead. */
   async refill(): Promise<void> {
     // an unknown amount does not count as full

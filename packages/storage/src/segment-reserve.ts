@@ -57,6 +57,8 @@ interface ReserveOptions {
   bytes: number;
   /** Number of spare segments to keep. */
   wanted: number;
+  /** The space that must stay free beside a spare that is not needed yet. */
+  headroomBytes: () => number;
   /** Called if a spare cannot be created for a reason other than missing space: the disk failed. */
   onFailure: (error: Error) => void;
 }
@@ -66,6 +68,8 @@ export class SegmentReserve {
   readonly #spares: Spare[] = [];
   #filling: Promise<void> | undefined;
   #noSpace = false;
+  /** Whether the log waits for a segment. */
+  #isNeeded = false;
   #closed = false;
   #failure: Error | undefined;
 
@@ -95,7 +99,12 @@ export class SegmentReserve {
 
   /** Returns the next spare and waits for it if necessary. Throws `DiskFull` if none can be created. */
   async take(): Promise<Spare> {
-    if (this.#spares.length === 0) await this.refill();
+    if (this.#spares.length === 0) {
+      this.#isNeeded = true;
+      await this.refill();
+      if (this.#spares.length === 0) await this.refill(); // the first attempt may have begun before this call
+      this.#isNeeded = false;
+    }
     const spare = this.#spares.shift();
     if (spare === undefined) throw this.#failure ?? new DiskFull();
     void this.refill();
@@ -120,6 +129,10 @@ export class SegmentReserve {
     const { disk, pathOf, headerOf, bytes, wanted } = this.options;
     try {
       while (this.#spares.length < wanted && !this.#closed && this.#failure === undefined) {
+        // An attempt that cannot succeed would fill the disk for a moment, and make the writes of others fail.
+        const freeBytes = await disk.freeBytes().catch(() => Number.POSITIVE_INFINITY);
+        const isUrgent = this.#isNeeded && this.#spares.length === 0;
+        if (!isUrgent && freeBytes < bytes + this.options.headroomBytes()) break;
         const number = this.next;
         const file = await preallocate(disk, pathOf(number), bytes, headerOf?.(number, bytes));
         this.#spares.push({ file, path: pathOf(number), number, sizeBytes: bytes });

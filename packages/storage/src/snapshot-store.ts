@@ -25,8 +25,8 @@ export interface SnapshotStore {
   create(meta: SnapshotMeta): Promise<SnapshotWriter>;
   /** Returns every chunk after checking it. Throws SnapshotDamaged. */
   read(snapshot: StoredSnapshot): AsyncIterable<Uint8Array>;
-  /** Deletes all snapshots except the newest two. */
-  prune(): Promise<void>;
+  /** Deletes all snapshots except the newest two. With `before`, it deletes those before this index instead. */
+  prune(before?: number): Promise<void>;
 }
 export interface SnapshotWriter {
   write(chunk: Uint8Array): Promise<void>;

@@ -1,7 +1,8 @@
 /**
  * State of the disk space of a store. `none`: its reserve is complete. `reserve`: there is no space for a new reserve
  * file, so the store uses its reserve; the node must reject new jobs and accept acks, deletes and cancels. `exhausted`:
- * the reserve is used up; when the open segment is full, the next append fails permanently with `DiskFull`.
+ * the reserve is used up. The archive then keeps new records in memory. The log has only its open segment left, and an append
+ * that does not fit fails permanently with `DiskFull`.
  */
 export type DiskPressure = "none" | "reserve" | "exhausted";
 

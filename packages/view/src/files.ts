@@ -1,9 +1,9 @@
-import { readdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /** The files of views in a directory, newest first. */
 export function viewFiles(directory: string): { path: string; number: number }[] {
-  return readdirSync(directory)
+  return (existsSync(directory) ? readdirSync(directory) : [])
     .flatMap((name) => {
       const found = /^view-(\d+)\.sqlite$/.exec(name);
       return found ? [{ path: join(directory, name), number: Number(found[1]) }] : [];
@@ -13,4 +13,9 @@ export function viewFiles(directory: string): { path: string; number: number }[]
 
 export function removeView(path: string): void {
   for (const end of ["", "-wal", "-shm"]) rmSync(path + end, { force: true });
+}
+
+/** Deletes the files of all views in a directory. */
+export function removeViews(directory: string): void {
+  for (const { path } of viewFiles(directory)) removeView(path);
 }

@@ -2,6 +2,7 @@ export type { CountQuery } from "./count.js";
 export { cursorAfter } from "./cursor.js";
 export { viewDigest } from "./digest.js";
 export { ExitGate } from "./exit-gate.js";
+export { removeViews } from "./files.js";
 export type { JobFilter } from "./filter.js";
 export { BadCondition, jqCondition } from "./jq.js";
 export { type Asker, ViewUnavailable } from "./readers.js";

@@ -55,7 +55,8 @@ interface Reader {
 
 /** Threads that execute queries, one at a time each. They start when they are needed. */
 export class Readers {
-  private path = "";
+  /** The file that queries read. */
+  path = "";
   private readonly readers: (Reader | undefined)[] = duties.map(() => undefined);
   private readonly waiting = {
     quick: new FairQueue<Asked>(),
@@ -185,9 +186,13 @@ export class Readers {
     return this.release(reader);
   }
 
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
     this.stopped = true;
-    const reason = new ViewUnavailable("the server is stopping");
+    return this.endAll(new ViewUnavailable("the server is stopping"));
+  }
+
+  /** Rejects all queries and ends the threads, which closes their files. The next query starts a new thread. */
+  async endAll(reason: Error): Promise<void> {
     for (const queue of Object.values(this.waiting))
       for (let asked = queue.take(); asked !== undefined; asked = queue.take()) asked.reject(reason);
     for (const reader of this.readers.filter((one) => one !== undefined)) this.end(reader, reason);

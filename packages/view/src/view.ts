@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
 import { type Clock, failpoint } from "@corvo/protocol";
 import type { CountQuery } from "./count.js";
-import { removeView, viewFiles } from "./files.js";
+import { removeView, removeViews, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
 import type { FromWriter, ToWriter, ViewQuery } from "./messages.js";
 import { type Asker, Readers, ViewUnavailable } from "./readers.js";
@@ -26,6 +26,8 @@ export interface ViewOptions {
    * jobs are written only once. Longer intervals save little and delay changes more.
    */
   intervalMs: number;
+  /** Whether the view starts as after `suspend`. */
+  isSuspended?: boolean;
   /** Writes a log line. */
   warn(what: string, facts: Record<string, unknown>): void;
 }
@@ -38,6 +40,9 @@ const directoryMode = 0o750;
 const againMs = 10_000;
 /** Above this size of SQLite's write-ahead log, queries wait until it is shortened. Normally it has 64 MiB. */
 const logBytesMax = 512 * 1024 * 1024;
+
+const suspendedMessage =
+  "the search index was deleted because the disk is almost full; it is rebuilt when there is room";
 
 /**
  * The read view for the server. Sends changes to the writing thread, one message at a time, and queries to the reading
@@ -64,6 +69,8 @@ export class View {
   private shortening = false;
   private stopping = false;
   private failed = false;
+  /** From `suspend` until the next `rebuild`. It resolves when the files are deleted. */
+  private suspension: Promise<void> | undefined;
   /** True: the view can be queried. */
   private open = false;
   private waiting: { index: number; done: (seen: boolean) => void }[] = [];
@@ -90,6 +97,10 @@ export class View {
    */
   static async open(options: ViewOptions): Promise<View> {
     const view = new View(options);
+    if (options.isSuspended) {
+      await view.suspend();
+      return view;
+    }
     mkdirSync(options.directory, { recursive: true, mode: directoryMode });
     chmodSync(options.directory, directoryMode); // older versions created a directory that every user could read
     const files = viewFiles(options.directory);
@@ -101,11 +112,7 @@ export class View {
     }
     view.rebuiltBecause = fault;
     if (files.length > 0) options.warn("rebuilding the read view", { reason: fault });
-    void view
-      .rebuild()
-      .catch((cause: unknown) =>
-        options.warn("the read view could not be created", { error: (cause as Error).message }),
-      );
+    view.rebuild().catch(() => {}); // `onWriteError` gets the error
     return view;
   }
 
@@ -132,15 +139,47 @@ export class View {
 
   /** An entry was applied. */
   changed(): void {
-    if (
-      this.cancelTimer !== undefined ||
-      this.running !== undefined ||
-      this.stopping ||
-      this.failed ||
-      this.rebuilding !== undefined
-    )
+    if (this.failed) return this.discardChanges();
+    if (this.cancelTimer !== undefined || this.running !== undefined || this.stopping || this.rebuilding !== undefined)
       return;
     this.cancelTimer = this.options.clock.after(this.options.intervalMs, () => this.run());
+  }
+
+  /** The next view is built from the whole state, so changes that wait for it would only take memory. */
+  private discardChanges(): void {
+    if (this.running !== undefined || this.rebuilding !== undefined || this.feed.waiting < 1000) return;
+    this.feed.begin();
+    this.feed.drop();
+  }
+
+  get isSuspended(): boolean {
+    return this.suspension !== undefined;
+  }
+
+  /** Deletes the view to free its disk space. Queries are rejected until `rebuild` is called. */
+  suspend(): Promise<void> {
+    this.suspension ??= this.removeFiles();
+    return this.suspension;
+  }
+
+  private async removeFiles(): Promise<void> {
+    this.failed = true;
+    this.open = false;
+    this.cancelTimer?.();
+    this.cancelTimer = undefined;
+    for (const one of this.waiting.splice(0)) one.done(false);
+    await this.rebuilding?.catch(() => {});
+    await this.running;
+    this.feed.drop();
+    // A deleted file keeps its space for as long as a thread has it open.
+    await this.readers.endAll(new ViewUnavailable(suspendedMessage));
+    await this.callWriter({ type: "close", clean: false });
+    removeViews(this.options.directory);
+  }
+
+  /** Ends a running write or rebuild early. */
+  private assertNotSuspended(): void {
+    if (this.isSuspended) throw new ViewUnavailable(suspendedMessage);
   }
 
   /** True: the view cannot be queried yet, but soon. */
@@ -220,6 +259,7 @@ export class View {
   }
 
   private async apply(chunks: readonly { buffer: ArrayBuffer; used: number }[]): Promise<void> {
+    this.assertNotSuspended();
     const parts = chunks.map(({ buffer, used }) => ({ buffer, used }));
     const applied = await this.callWriter(
       { type: "apply", parts },
@@ -263,7 +303,7 @@ export class View {
 
   /** A write failed, so the file may be wrong. Only the view is affected; it is rebuilt. */
   private onWriteError(cause: Error): void {
-    if (this.stopping) return;
+    if (this.stopping || this.isSuspended) return;
     this.failed = true;
     this.open = false;
     this.feed.drop();
@@ -272,13 +312,14 @@ export class View {
     this.cancelTimer = this.options.clock.after(againMs, () => {
       this.cancelTimer = undefined;
       this.failed = false;
-      this.rebuild().catch((again: Error) => this.onWriteError(again));
+      this.rebuild().catch(() => {}); // the error comes here again
     });
   }
 
   /** Returns true when the view contains this index, false after `waitMs`. */
   whenSeen(index: number, waitMs: number): Promise<boolean> {
     if (this.index >= index) return Promise.resolve(true);
+    if (this.isSuspended) return Promise.resolve(false);
     this.urgent = true;
     if (this.running === undefined) this.run();
     return new Promise((resolve) => {
@@ -339,6 +380,7 @@ export class View {
   }
 
   private async ask(question: ViewQuery, timeMs: number, by: Asker) {
+    this.assertNotSuspended();
     if (!this.open)
       throw new ViewUnavailable(
         this.failed ? "the read view cannot be written at the moment" : "the read view is being built; try again later",
@@ -348,12 +390,26 @@ export class View {
 
   /** Rebuilds the view from engine and archive. The old one serves queries until the new one is complete. */
   rebuild(): Promise<{ durationMs: number }> {
-    this.rebuilding ??= this.makeNew().finally(() => {
-      this.rebuilding = undefined;
-      if (this.urgent) this.run();
-      else this.changed();
-    });
+    if (this.suspension !== undefined) return this.resume(this.suspension);
+    this.rebuilding ??= this.makeNew()
+      .catch((cause: Error) => {
+        this.onWriteError(cause);
+        throw cause;
+      })
+      .finally(() => {
+        this.rebuilding = undefined;
+        if (this.urgent) this.run();
+        else this.changed();
+      });
     return this.rebuilding;
+  }
+
+  private async resume(suspension: Promise<void>): Promise<{ durationMs: number }> {
+    await suspension.catch(() => {}); // the caller of `suspend` got the error
+    if (this.stopping) throw new ViewUnavailable("the server is stopping");
+    this.suspension = undefined;
+    this.failed = false;
+    return this.rebuild();
   }
 
   private async makeNew(): Promise<{ durationMs: number }> {
@@ -366,6 +422,10 @@ export class View {
     const old = viewFiles(directory);
     this.number = Math.max(this.number, old[0]?.number ?? 0) + 1;
     const path = join(directory, `view-${this.number}.sqlite`);
+    // Only a view that serves queries is worth its space. The others are left from failures.
+    if (!this.open) await this.readers.endAll(new ViewUnavailable("the read view is being built; try again later"));
+    for (const file of old) if (!this.open || file.path !== this.readers.path) removeView(file.path);
+    mkdirSync(directory, { recursive: true, mode: directoryMode });
     const opened = await this.callWriter({ type: "open", path, fresh: true, owner });
     if (opened.type !== "opened" || opened.fault !== undefined)
       throw new Error(opened.type === "failed" ? opened.error : "the file cannot be created");
@@ -377,6 +437,7 @@ export class View {
     const ready = await this.callWriter({ type: "ready" });
     if (ready.type !== "ready")
       throw new Error(ready.type === "failed" ? ready.error : "the thread of the read view sent an unexpected message");
+    this.assertNotSuspended();
     this.readers.use(path);
     this.open = true;
     this.failed = false;
@@ -390,6 +451,7 @@ export class View {
   async stop(): Promise<void> {
     this.stopping = true;
     this.cancelTimer?.();
+    await this.suspension?.catch(() => {});
     await this.rebuilding?.catch(() => {});
     await this.running;
     let clean = this.open && !this.failed;

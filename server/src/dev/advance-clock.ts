@@ -27,7 +27,8 @@ export async function advanceClock(group: Group, clock: VirtualClock, ms: number
     await Promise.all(replicas.map((replica) => replica.call(internalCommand(Verb.TICK))));
     if (nextMs > targetMs) break;
   }
-  for (const replica of replicas) replica.purge(Math.max(0, clock.nowMs() - group.options.retentionMs));
+  for (const replica of replicas)
+    replica.purge({ endedBeforeMs: Math.max(0, clock.nowMs() - group.options.retentionMs) });
 }
 
 /** Every command was applied, and schedules know their next slots. */

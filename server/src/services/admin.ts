@@ -6,6 +6,7 @@ import { assertCaller } from "../admin/caller.js";
 import { exportJobs } from "../admin/export-jobs.js";
 import { importJobs } from "../admin/import-jobs.js";
 import { captureProfile } from "../admin/profile.js";
+import { purgeJobs } from "../admin/purge.js";
 import { IncomingBackup } from "../admin/restore.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -29,6 +30,7 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
     const { restoredJobs, skippedJobs, namespace, warnings } = imported;
     return { restoredJobs: BigInt(restoredJobs), skippedJobs: BigInt(skippedJobs), namespace, warnings };
   },
+  purgeJobs: (request, context) => purgeJobs(group, callOf(context), request),
   async captureProfile({ kind, seconds }, context) {
     const call = callOf(context);
     const parts: Uint8Array[] = [];

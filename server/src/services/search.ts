@@ -64,7 +64,9 @@ export const searchService = (group: Group): ServiceImpl<typeof SearchService> =
   },
   async rebuildView() {
     const view = viewOf(group);
-    const rebuilt = await Promise.all(group.shards.flatMap((shard) => shard.view?.rebuild() ?? []));
+    const rebuilt = await Promise.all(group.shards.flatMap((shard) => shard.view?.rebuild() ?? [])).catch((cause) => {
+      throw refusal(cause);
+    });
     const durationMs = Math.max(...rebuilt.map((one) => one.durationMs));
     return { status: "ok", rebuilt: true, durationMs: BigInt(durationMs), logIndex: BigInt(view.index) };
   },

@@ -8,7 +8,7 @@ import { Closers } from "../startup/closers.js";
 import type { ServerOptions } from "../startup/options.js";
 import { startReplica } from "../startup/replica.js";
 import { closeStores, openStoresOfShard } from "../startup/stores.js";
-import { openView } from "../startup/view.js";
+import { dropViewIfShort, openView } from "../startup/view.js";
 import { Shard } from "./shard.js";
 
 /** What a shard needs from the server. */
@@ -35,6 +35,7 @@ export class ShardOpener {
   private readonly closers = new Closers();
   private stores: Storage | undefined;
   private membership: Membership | undefined;
+  private isSpaceShort = false;
   private firstLevel = (): number => 1;
 
   constructor(
@@ -55,6 +56,7 @@ export class ShardOpener {
   async open({ member, clusterId, key }: Belonging): Promise<void> {
     const { shard, options, log, onFatal } = this.around;
     const damaged = (cause: Error): void => this.membership?.mender.archiveDamaged(cause);
+    this.isSpaceShort = await dropViewIfShort(options, log);
     const stores = await openStoresOfShard(options, { shard, clusterId }, log, onFatal, member?.known, damaged);
     this.stores = stores;
     this.closers.add({ close: () => closeStores(stores) });
@@ -76,7 +78,7 @@ export class ShardOpener {
     const opened = await startReplica(stores, await this.core, options, log, stopped, membership);
     let view: View | undefined;
     closers.add({ close: () => opened.stop().then(() => view?.stop()) });
-    view = await openView(options, log, stores, opened);
+    view = await openView(options, log, stores, opened, this.isSpaceShort);
     return closers.add(new Shard(stores, opened, view, membership, { options, log }));
   }
 

@@ -124,7 +124,7 @@ export const serverFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: "1h",
     min: 1000,
-    description: "how often finished jobs are purged",
+    description: "how often finished jobs are purged; a short --retention is checked ten times within its length",
   },
   {
     name: "stream-max-open",

@@ -58,12 +58,14 @@ export async function startReplica(
     calendar,
     levels: options.levels,
     diskPressure: () => stores.space.pressure !== "none",
+    logRoomBytes: () => stores.log.roomBytes,
     onFatal,
     onDamagedSnapshot: (cause) =>
       log.warn("damaged snapshot; using an older one and the log", { error: cause.message }),
-    // A write of the archive that finds no room stops the node, and its reserve becomes ordinary free space when it is used. A
-    // small snapshot may take some of it, because the log before it can then be deleted.
+    // A routine snapshot must not be what fills the disk. On a full disk it may take all there is, because the log before it can
+    // then be deleted.
     hasRoomForSnapshot: async (bytes, total) =>
+      stores.space.pressure !== "none" ||
       (await freeBytesOf(join(options.dataDir, "snapshots"))) - bytes >= Math.min(total, options.archiveReserveBytes),
     onNoRoomForSnapshot: (cause) =>
       log.warn("no disk space for a snapshot; the log keeps growing until one can be written", {

@@ -6,18 +6,15 @@ import type { Closable } from "./closers.js";
 
 const checkIntervalMs = 1000;
 
-/** Starts periodic tasks: retention, use of keys, conditions for operators. */
+/** Starts periodic tasks: use of keys, conditions for operators. */
 export function startTimers(groups: Groups): Closable {
-  const [{ options, clock, guard, nowMs, membership, shard: first }] = groups;
+  const [{ options, clock, guard, membership, shard: first }] = groups;
   const stops = groups.flatMap(({ replica, view, shard }) => {
     const conditions = new Conditions(
       { replica, view, clock: shard === first ? membership?.clock : undefined },
       shard.log,
     );
-    return [
-      repeat(clock, options.retentionIntervalMs, () => replica.purge(Math.max(0, nowMs() - options.retentionMs))),
-      repeat(clock, checkIntervalMs, () => conditions.check()),
-    ];
+    return [repeat(clock, checkIntervalMs, () => conditions.check())];
   });
   stops.push(repeat(clock, options.keyUseIntervalMs, () => noteUsedKeys(guard.directory, first.relay)));
   return {

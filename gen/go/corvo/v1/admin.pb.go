@@ -10,6 +10,7 @@ package corvov1
 
 import (
 	_ "corvo.dev/corvo/gen/go/corvo/options/v1"
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -511,6 +512,126 @@ func (x *ImportJobsResponse) GetWarnings() []string {
 	return nil
 }
 
+// Selects the finished jobs to delete.
+type PurgeJobsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Deletes the completed, dead and cancelled jobs that finished longer ago than this, for example `24h`. `0s` deletes all of
+	// them. The default is the server's `--retention`.
+	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
+	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PurgeJobsRequest) Reset() {
+	*x = PurgeJobsRequest{}
+	mi := &file_corvo_v1_admin_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PurgeJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PurgeJobsRequest) ProtoMessage() {}
+
+func (x *PurgeJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_admin_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PurgeJobsRequest.ProtoReflect.Descriptor instead.
+func (*PurgeJobsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *PurgeJobsRequest) GetOlderThan() string {
+	if x != nil {
+		return x.OlderThan
+	}
+	return ""
+}
+
+func (x *PurgeJobsRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The jobs that a purge has deleted.
+type PurgeJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of completed jobs.
+	Completed uint64 `protobuf:"varint,1,opt,name=completed,proto3" json:"completed,omitempty"`
+	// Number of dead jobs.
+	Dead uint64 `protobuf:"varint,2,opt,name=dead,proto3" json:"dead,omitempty"`
+	// Number of cancelled jobs.
+	Cancelled     uint64 `protobuf:"varint,3,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PurgeJobsResponse) Reset() {
+	*x = PurgeJobsResponse{}
+	mi := &file_corvo_v1_admin_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PurgeJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PurgeJobsResponse) ProtoMessage() {}
+
+func (x *PurgeJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_admin_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PurgeJobsResponse.ProtoReflect.Descriptor instead.
+func (*PurgeJobsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *PurgeJobsResponse) GetCompleted() uint64 {
+	if x != nil {
+		return x.Completed
+	}
+	return 0
+}
+
+func (x *PurgeJobsResponse) GetDead() uint64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *PurgeJobsResponse) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
 // Selects the profile to record.
 type CaptureProfileRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -525,7 +646,7 @@ type CaptureProfileRequest struct {
 
 func (x *CaptureProfileRequest) Reset() {
 	*x = CaptureProfileRequest{}
-	mi := &file_corvo_v1_admin_proto_msgTypes[8]
+	mi := &file_corvo_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +658,7 @@ func (x *CaptureProfileRequest) String() string {
 func (*CaptureProfileRequest) ProtoMessage() {}
 
 func (x *CaptureProfileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_admin_proto_msgTypes[8]
+	mi := &file_corvo_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +671,7 @@ func (x *CaptureProfileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureProfileRequest.ProtoReflect.Descriptor instead.
 func (*CaptureProfileRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CaptureProfileRequest) GetKind() string {
@@ -578,7 +699,7 @@ type CaptureProfileResponse struct {
 
 func (x *CaptureProfileResponse) Reset() {
 	*x = CaptureProfileResponse{}
-	mi := &file_corvo_v1_admin_proto_msgTypes[9]
+	mi := &file_corvo_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +711,7 @@ func (x *CaptureProfileResponse) String() string {
 func (*CaptureProfileResponse) ProtoMessage() {}
 
 func (x *CaptureProfileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_admin_proto_msgTypes[9]
+	mi := &file_corvo_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +724,7 @@ func (x *CaptureProfileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaptureProfileResponse.ProtoReflect.Descriptor instead.
 func (*CaptureProfileResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CaptureProfileResponse) GetData() []byte {
@@ -617,7 +738,7 @@ var File_corvo_v1_admin_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/admin.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\"\x0f\n" +
+	"\x14corvo/v1/admin.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\x0f\n" +
 	"\rBackupRequest\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"i\n" +
@@ -648,12 +769,20 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\rrestored_jobs\x18\x01 \x01(\x04R\frestoredJobs\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n" +
 	"\fskipped_jobs\x18\x03 \x01(\x04R\vskippedJobs\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"E\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"_\n" +
+	"\x10PurgeJobsRequest\x12%\n" +
+	"\n" +
+	"older_than\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\tolderThan\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"{\n" +
+	"\x11PurgeJobsResponse\x12$\n" +
+	"\tcompleted\x18\x01 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1a\n" +
+	"\x04dead\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x12$\n" +
+	"\tcancelled\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\"E\n" +
 	"\x15CaptureProfileRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aseconds\x18\x02 \x01(\rR\aseconds\",\n" +
 	"\x16CaptureProfileResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data2\xf6\x03\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data2\x89\x05\n" +
 	"\fAdminService\x12W\n" +
 	"\x06Backup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05admin\x12\x04read\x18\a \x05\x90\x02\x010\x01\x12X\n" +
@@ -664,7 +793,9 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x05admin\x12\x04read\x18\x03 \x05\x90\x02\x010\x01\x12_\n" +
 	"\n" +
 	"ImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n" +
-	"\x05admin\x12\x05write\x18\x06 \x05\x12m\n" +
+	"\x05admin\x12\x05write\x18\x06 \x05\x12\x90\x01\n" +
+	"\tPurgeJobs\x12\x1a.corvo.v1.PurgeJobsRequest\x1a\x1b.corvo.v1.PurgeJobsResponse\"J\x92\xb5\x18\x122\x0eINTERNAL_ERROR@\x01\xa2\xb5\x18\x12\n" +
+	"\x05admin\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/admin/purge\x12m\n" +
 	"\x0eCaptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05debug\x12\x04read\x18\a \x05\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -680,7 +811,7 @@ func file_corvo_v1_admin_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_admin_proto_rawDescData
 }
 
-var file_corvo_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_corvo_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_corvo_v1_admin_proto_goTypes = []any{
 	(*BackupRequest)(nil),          // 0: corvo.v1.BackupRequest
 	(*BackupResponse)(nil),         // 1: corvo.v1.BackupResponse
@@ -690,25 +821,29 @@ var file_corvo_v1_admin_proto_goTypes = []any{
 	(*ExportJobsResponse)(nil),     // 5: corvo.v1.ExportJobsResponse
 	(*ImportJobsRequest)(nil),      // 6: corvo.v1.ImportJobsRequest
 	(*ImportJobsResponse)(nil),     // 7: corvo.v1.ImportJobsResponse
-	(*CaptureProfileRequest)(nil),  // 8: corvo.v1.CaptureProfileRequest
-	(*CaptureProfileResponse)(nil), // 9: corvo.v1.CaptureProfileResponse
+	(*PurgeJobsRequest)(nil),       // 8: corvo.v1.PurgeJobsRequest
+	(*PurgeJobsResponse)(nil),      // 9: corvo.v1.PurgeJobsResponse
+	(*CaptureProfileRequest)(nil),  // 10: corvo.v1.CaptureProfileRequest
+	(*CaptureProfileResponse)(nil), // 11: corvo.v1.CaptureProfileResponse
 }
 var file_corvo_v1_admin_proto_depIdxs = []int32{
-	0, // 0: corvo.v1.AdminService.Backup:input_type -> corvo.v1.BackupRequest
-	2, // 1: corvo.v1.AdminService.Restore:input_type -> corvo.v1.RestoreRequest
-	4, // 2: corvo.v1.AdminService.ExportJobs:input_type -> corvo.v1.ExportJobsRequest
-	6, // 3: corvo.v1.AdminService.ImportJobs:input_type -> corvo.v1.ImportJobsRequest
-	8, // 4: corvo.v1.AdminService.CaptureProfile:input_type -> corvo.v1.CaptureProfileRequest
-	1, // 5: corvo.v1.AdminService.Backup:output_type -> corvo.v1.BackupResponse
-	3, // 6: corvo.v1.AdminService.Restore:output_type -> corvo.v1.RestoreResponse
-	5, // 7: corvo.v1.AdminService.ExportJobs:output_type -> corvo.v1.ExportJobsResponse
-	7, // 8: corvo.v1.AdminService.ImportJobs:output_type -> corvo.v1.ImportJobsResponse
-	9, // 9: corvo.v1.AdminService.CaptureProfile:output_type -> corvo.v1.CaptureProfileResponse
-	5, // [5:10] is the sub-list for method output_type
-	0, // [0:5] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	0,  // 0: corvo.v1.AdminService.Backup:input_type -> corvo.v1.BackupRequest
+	2,  // 1: corvo.v1.AdminService.Restore:input_type -> corvo.v1.RestoreRequest
+	4,  // 2: corvo.v1.AdminService.ExportJobs:input_type -> corvo.v1.ExportJobsRequest
+	6,  // 3: corvo.v1.AdminService.ImportJobs:input_type -> corvo.v1.ImportJobsRequest
+	8,  // 4: corvo.v1.AdminService.PurgeJobs:input_type -> corvo.v1.PurgeJobsRequest
+	10, // 5: corvo.v1.AdminService.CaptureProfile:input_type -> corvo.v1.CaptureProfileRequest
+	1,  // 6: corvo.v1.AdminService.Backup:output_type -> corvo.v1.BackupResponse
+	3,  // 7: corvo.v1.AdminService.Restore:output_type -> corvo.v1.RestoreResponse
+	5,  // 8: corvo.v1.AdminService.ExportJobs:output_type -> corvo.v1.ExportJobsResponse
+	7,  // 9: corvo.v1.AdminService.ImportJobs:output_type -> corvo.v1.ImportJobsResponse
+	9,  // 10: corvo.v1.AdminService.PurgeJobs:output_type -> corvo.v1.PurgeJobsResponse
+	11, // 11: corvo.v1.AdminService.CaptureProfile:output_type -> corvo.v1.CaptureProfileResponse
+	6,  // [6:12] is the sub-list for method output_type
+	0,  // [0:6] is the sub-list for method input_type
+	0,  // [0:0] is the sub-list for extension type_name
+	0,  // [0:0] is the sub-list for extension extendee
+	0,  // [0:0] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_admin_proto_init() }
@@ -722,7 +857,7 @@ func file_corvo_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_admin_proto_rawDesc), len(file_corvo_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

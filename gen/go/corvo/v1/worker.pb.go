@@ -484,7 +484,8 @@ type EnqueueRequest struct {
 	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// Idempotency key, up to 128 bytes. A request that repeats the key within an hour gets the first response again; a
 	// different request with the same key fails with `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 keys
-	// and 256 MiB of responses. Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
+	// and 256 MiB of responses, or fewer while its memory is short.
+	// Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
 	// Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// W3C trace context of the caller, `00-<trace id>-<parent id>-<flags>`, at most 64 bytes. Workers receive it with
@@ -1450,7 +1451,7 @@ type FetchRequest struct {
 	// Lease in seconds, at most 86,400. 0 or less: 60. It also limits the wait for a job: 0 or less: 30 s, above 60: 60
 	// s.
 	LeaseDuration int32 `protobuf:"varint,4,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
-	// Idempotency key: a retry returns the same lease. See EnqueueRequest.request_id. Empty: none.
+	// Idempotency key: a retry returns the same lease, or no job if that lease is gone. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
@@ -1711,7 +1712,7 @@ type FetchBatchRequest struct {
 	LeaseDuration int32 `protobuf:"varint,4,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// Maximum number of jobs. 0 or less: 1, above 10,000: 10,000. REST: at most 512.
 	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
-	// Idempotency key: a retry returns the same leases. See EnqueueRequest.request_id. Empty: none.
+	// Idempotency key: a retry returns those of its leases that still exist. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
@@ -2677,8 +2678,8 @@ type LifecycleStreamRequest struct {
 	// first job. 0: the value of `--idle-fetch-sleep`.
 	WaitMs uint32 `protobuf:"varint,100,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	// Idempotency key of the frame, up to 128 bytes, remembered for an hour. The same frame can be sent again, also on
-	// another stream: it takes effect once and gets the first response, with the leases that were lost with a broken
-	// connection. `request_id` is part of the content: send it unchanged. Empty: none.
+	// another stream: it takes effect once and gets the first response, with those of its leases that still
+	// exist. `request_id` is part of the content: send it unchanged. Empty: none.
 	RetryId       string `protobuf:"bytes,110,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .admin_pb2 import BackupRequest, BackupResponse, CaptureProfileRequest, CaptureProfileResponse, ExportJobsRequest, ExportJobsResponse, ImportJobsRequest, ImportJobsResponse, RestoreRequest, RestoreResponse
+from .admin_pb2 import BackupRequest, BackupResponse, CaptureProfileRequest, CaptureProfileResponse, ExportJobsRequest, ExportJobsResponse, ImportJobsRequest, ImportJobsResponse, PurgeJobsRequest, PurgeJobsResponse, RestoreRequest, RestoreResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -39,7 +39,7 @@ _GZIP_COMPRESSION = GzipCompression()
 
 class AdminService(Protocol):
     """
-    Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
     def backup(self, request: BackupRequest, ctx: RequestContext[BackupRequest, BackupResponse], /) -> AsyncIterator[BackupResponse]:
@@ -72,6 +72,14 @@ class AdminService(Protocol):
         """
         Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
         /api/v1/admin/restore`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
+        """
+        Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+        and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+        to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -140,6 +148,17 @@ class AdminServiceASGIApplication(ConnectASGIApplication[AdminService]):
                     ),
                     function=svc.import_jobs,
                 ),
+                "/corvo.v1.AdminService/PurgeJobs": Endpoint.unary(
+                    method=MethodInfo(
+                        name="PurgeJobs",
+                        service_name="corvo.v1.AdminService",
+                        input=PurgeJobsRequest,
+                        output=PurgeJobsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.purge_jobs,
+                ),
                 "/corvo.v1.AdminService/CaptureProfile": Endpoint.unary(
                     method=MethodInfo(
                         name="CaptureProfile",
@@ -166,7 +185,7 @@ class AdminServiceASGIApplication(ConnectASGIApplication[AdminService]):
 
 class AdminServiceClient(ConnectClient):
     """
-    Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
     def __init__(
@@ -294,6 +313,31 @@ class AdminServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def purge_jobs(
+        self,
+        request: PurgeJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PurgeJobsResponse:
+        """
+        Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+        and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+        to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PurgeJobs",
+                service_name="corvo.v1.AdminService",
+                input=PurgeJobsRequest,
+                output=PurgeJobsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     async def capture_profile(
         self,
         request: CaptureProfileRequest,
@@ -323,7 +367,7 @@ class AdminServiceClient(ConnectClient):
 
 class AdminServiceSync(Protocol):
     """
-    Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
     def backup(self, request: BackupRequest, ctx: RequestContext[BackupRequest, BackupResponse], /) -> Iterator[BackupResponse]:
@@ -356,6 +400,14 @@ class AdminServiceSync(Protocol):
         """
         Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
         /api/v1/admin/restore`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
+        """
+        Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+        and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+        to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -422,6 +474,17 @@ class AdminServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.import_jobs,
                 ),
+                "/corvo.v1.AdminService/PurgeJobs": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="PurgeJobs",
+                        service_name="corvo.v1.AdminService",
+                        input=PurgeJobsRequest,
+                        output=PurgeJobsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.purge_jobs,
+                ),
                 "/corvo.v1.AdminService/CaptureProfile": EndpointSync.unary(
                     method=MethodInfo(
                         name="CaptureProfile",
@@ -448,7 +511,7 @@ class AdminServiceWSGIApplication(ConnectWSGIApplication):
 
 class AdminServiceClientSync(ConnectClientSync):
     """
-    Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
     def __init__(
@@ -570,6 +633,31 @@ class AdminServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.AdminService",
                 input=ImportJobsRequest,
                 output=ImportJobsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def purge_jobs(
+        self,
+        request: PurgeJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PurgeJobsResponse:
+        """
+        Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+        and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+        to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PurgeJobs",
+                service_name="corvo.v1.AdminService",
+                input=PurgeJobsRequest,
+                output=PurgeJobsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -23,9 +23,10 @@ _sym_db = _symbol_database.Default()
 
 
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
+from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x14\x63orvo/v1/admin.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x0f\n\rBackupRequest\"$\n\x0e\x42\x61\x63kupResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"i\n\x0eRestoreRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1d\n\ncluster_id\x18\x02 \x01(\tR\tclusterId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\xea\x01\n\x0fRestoreResponse\x12%\n\x0e\x63ontent_digest\x18\x01 \x01(\tR\rcontentDigest\x12\x1b\n\tlive_jobs\x18\x02 \x01(\x04R\x08liveJobs\x12#\n\rfinished_jobs\x18\x03 \x01(\x04R\x0c\x66inishedJobs\x12\x16\n\x06queues\x18\x04 \x01(\x04R\x06queues\x12\x1d\n\ncluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1b\n\tlog_index\x18\x06 \x01(\x04R\x08logIndex\x12\x1a\n\x08warnings\x18\x07 \x03(\tR\x08warnings\"1\n\x11\x45xportJobsRequest\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n\x12\x45xportJobsResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"\x81\x01\n\x11ImportJobsRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n\x05state\x18\x03 \x03(\tR\x05state\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x96\x01\n\x12ImportJobsResponse\x12#\n\rrestored_jobs\x18\x01 \x01(\x04R\x0crestoredJobs\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n\x0cskipped_jobs\x18\x03 \x01(\x04R\x0bskippedJobs\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings\"E\n\x15\x43\x61ptureProfileRequest\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07seconds\x18\x02 \x01(\rR\x07seconds\",\n\x16\x43\x61ptureProfileResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta2\xf6\x03\n\x0c\x41\x64minService\x12W\n\x06\x42\x61\x63kup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x30\x01\x12X\n\x07Restore\x12\x18.corvo.v1.RestoreRequest\x1a\x19.corvo.v1.RestoreResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05(\x01\x12\x63\n\nExportJobs\x12\x1b.corvo.v1.ExportJobsRequest\x1a\x1c.corvo.v1.ExportJobsResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x03 \x05\x30\x01\x12_\n\nImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x06 \x05\x12m\n\x0e\x43\x61ptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x64\x65\x62ug\x12\x04read\x18\x07 \x05\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x14\x63orvo/v1/admin.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\x0f\n\rBackupRequest\"$\n\x0e\x42\x61\x63kupResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"i\n\x0eRestoreRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1d\n\ncluster_id\x18\x02 \x01(\tR\tclusterId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\xea\x01\n\x0fRestoreResponse\x12%\n\x0e\x63ontent_digest\x18\x01 \x01(\tR\rcontentDigest\x12\x1b\n\tlive_jobs\x18\x02 \x01(\x04R\x08liveJobs\x12#\n\rfinished_jobs\x18\x03 \x01(\x04R\x0c\x66inishedJobs\x12\x16\n\x06queues\x18\x04 \x01(\x04R\x06queues\x12\x1d\n\ncluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1b\n\tlog_index\x18\x06 \x01(\x04R\x08logIndex\x12\x1a\n\x08warnings\x18\x07 \x03(\tR\x08warnings\"1\n\x11\x45xportJobsRequest\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n\x12\x45xportJobsResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"\x81\x01\n\x11ImportJobsRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n\x05state\x18\x03 \x03(\tR\x05state\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x96\x01\n\x12ImportJobsResponse\x12#\n\rrestored_jobs\x18\x01 \x01(\x04R\x0crestoredJobs\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n\x0cskipped_jobs\x18\x03 \x01(\x04R\x0bskippedJobs\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings\"_\n\x10PurgeJobsRequest\x12%\n\nolder_than\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\tolderThan\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"{\n\x11PurgeJobsResponse\x12$\n\tcompleted\x18\x01 \x01(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1a\n\x04\x64\x65\x61\x64\x18\x02 \x01(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\x04\x64\x65\x61\x64\x12$\n\tcancelled\x18\x03 \x01(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\"E\n\x15\x43\x61ptureProfileRequest\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07seconds\x18\x02 \x01(\rR\x07seconds\",\n\x16\x43\x61ptureProfileResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta2\x89\x05\n\x0c\x41\x64minService\x12W\n\x06\x42\x61\x63kup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x30\x01\x12X\n\x07Restore\x12\x18.corvo.v1.RestoreRequest\x1a\x19.corvo.v1.RestoreResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05(\x01\x12\x63\n\nExportJobs\x12\x1b.corvo.v1.ExportJobsRequest\x1a\x1c.corvo.v1.ExportJobsResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x03 \x05\x30\x01\x12_\n\nImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x06 \x05\x12\x90\x01\n\tPurgeJobs\x12\x1a.corvo.v1.PurgeJobsRequest\x1a\x1b.corvo.v1.PurgeJobsResponse\"J\x92\xb5\x18\x12\x32\x0eINTERNAL_ERROR@\x01\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05\x82\xd3\xe4\x93\x02\x18\"\x13/api/v1/admin/purge:\x01*\x12m\n\x0e\x43\x61ptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x64\x65\x62ug\x12\x04read\x18\x07 \x05\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -33,6 +34,14 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'corvo.v1.admin_pb2', _globa
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1'
+  _globals['_PURGEJOBSREQUEST'].fields_by_name['older_than']._loaded_options = None
+  _globals['_PURGEJOBSREQUEST'].fields_by_name['older_than']._serialized_options = b'\212\265\030\002`@'
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['completed']._loaded_options = None
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['completed']._serialized_options = b'\212\265\030\002\030\001'
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['dead']._loaded_options = None
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['dead']._serialized_options = b'\212\265\030\002\030\001'
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['cancelled']._loaded_options = None
+  _globals['_PURGEJOBSRESPONSE'].fields_by_name['cancelled']._serialized_options = b'\212\265\030\002\030\001'
   _globals['_ADMINSERVICE'].methods_by_name['Backup']._loaded_options = None
   _globals['_ADMINSERVICE'].methods_by_name['Backup']._serialized_options = b'\220\002\001\242\265\030\021\n\005admin\022\004read\030\007 \005'
   _globals['_ADMINSERVICE'].methods_by_name['Restore']._loaded_options = None
@@ -41,28 +50,34 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_ADMINSERVICE'].methods_by_name['ExportJobs']._serialized_options = b'\220\002\001\242\265\030\021\n\005admin\022\004read\030\003 \005'
   _globals['_ADMINSERVICE'].methods_by_name['ImportJobs']._loaded_options = None
   _globals['_ADMINSERVICE'].methods_by_name['ImportJobs']._serialized_options = b'\242\265\030\022\n\005admin\022\005write\030\006 \005'
+  _globals['_ADMINSERVICE'].methods_by_name['PurgeJobs']._loaded_options = None
+  _globals['_ADMINSERVICE'].methods_by_name['PurgeJobs']._serialized_options = b'\222\265\030\0222\016INTERNAL_ERROR@\001\242\265\030\022\n\005admin\022\005write\030\007 \005\202\323\344\223\002\030\"\023/api/v1/admin/purge:\001*'
   _globals['_ADMINSERVICE'].methods_by_name['CaptureProfile']._loaded_options = None
   _globals['_ADMINSERVICE'].methods_by_name['CaptureProfile']._serialized_options = b'\220\002\001\242\265\030\021\n\005debug\022\004read\030\007 \005'
-  _globals['_BACKUPREQUEST']._serialized_start=66
-  _globals['_BACKUPREQUEST']._serialized_end=81
-  _globals['_BACKUPRESPONSE']._serialized_start=83
-  _globals['_BACKUPRESPONSE']._serialized_end=119
-  _globals['_RESTOREREQUEST']._serialized_start=121
-  _globals['_RESTOREREQUEST']._serialized_end=226
-  _globals['_RESTORERESPONSE']._serialized_start=229
-  _globals['_RESTORERESPONSE']._serialized_end=463
-  _globals['_EXPORTJOBSREQUEST']._serialized_start=465
-  _globals['_EXPORTJOBSREQUEST']._serialized_end=514
-  _globals['_EXPORTJOBSRESPONSE']._serialized_start=516
-  _globals['_EXPORTJOBSRESPONSE']._serialized_end=556
-  _globals['_IMPORTJOBSREQUEST']._serialized_start=559
-  _globals['_IMPORTJOBSREQUEST']._serialized_end=688
-  _globals['_IMPORTJOBSRESPONSE']._serialized_start=691
-  _globals['_IMPORTJOBSRESPONSE']._serialized_end=841
-  _globals['_CAPTUREPROFILEREQUEST']._serialized_start=843
-  _globals['_CAPTUREPROFILEREQUEST']._serialized_end=912
-  _globals['_CAPTUREPROFILERESPONSE']._serialized_start=914
-  _globals['_CAPTUREPROFILERESPONSE']._serialized_end=958
-  _globals['_ADMINSERVICE']._serialized_start=961
-  _globals['_ADMINSERVICE']._serialized_end=1463
+  _globals['_BACKUPREQUEST']._serialized_start=96
+  _globals['_BACKUPREQUEST']._serialized_end=111
+  _globals['_BACKUPRESPONSE']._serialized_start=113
+  _globals['_BACKUPRESPONSE']._serialized_end=149
+  _globals['_RESTOREREQUEST']._serialized_start=151
+  _globals['_RESTOREREQUEST']._serialized_end=256
+  _globals['_RESTORERESPONSE']._serialized_start=259
+  _globals['_RESTORERESPONSE']._serialized_end=493
+  _globals['_EXPORTJOBSREQUEST']._serialized_start=495
+  _globals['_EXPORTJOBSREQUEST']._serialized_end=544
+  _globals['_EXPORTJOBSRESPONSE']._serialized_start=546
+  _globals['_EXPORTJOBSRESPONSE']._serialized_end=586
+  _globals['_IMPORTJOBSREQUEST']._serialized_start=589
+  _globals['_IMPORTJOBSREQUEST']._serialized_end=718
+  _globals['_IMPORTJOBSRESPONSE']._serialized_start=721
+  _globals['_IMPORTJOBSRESPONSE']._serialized_end=871
+  _globals['_PURGEJOBSREQUEST']._serialized_start=873
+  _globals['_PURGEJOBSREQUEST']._serialized_end=968
+  _globals['_PURGEJOBSRESPONSE']._serialized_start=970
+  _globals['_PURGEJOBSRESPONSE']._serialized_end=1093
+  _globals['_CAPTUREPROFILEREQUEST']._serialized_start=1095
+  _globals['_CAPTUREPROFILEREQUEST']._serialized_end=1164
+  _globals['_CAPTUREPROFILERESPONSE']._serialized_start=1166
+  _globals['_CAPTUREPROFILERESPONSE']._serialized_end=1210
+  _globals['_ADMINSERVICE']._serialized_start=1213
+  _globals['_ADMINSERVICE']._serialized_end=1862
 # @@protoc_insertion_point(module_scope)

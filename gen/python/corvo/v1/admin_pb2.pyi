@@ -1,4 +1,5 @@
 from corvo.options.v1 import options_pb2 as _options_pb2
+from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
@@ -80,6 +81,24 @@ class ImportJobsResponse(_message.Message):
     skipped_jobs: int
     warnings: _containers.RepeatedScalarFieldContainer[str]
     def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class PurgeJobsRequest(_message.Message):
+    __slots__ = ()
+    OLDER_THAN_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    older_than: str
+    validate_only: bool
+    def __init__(self, older_than: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class PurgeJobsResponse(_message.Message):
+    __slots__ = ()
+    COMPLETED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    completed: int
+    dead: int
+    cancelled: int
+    def __init__(self, completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ...) -> None: ...
 
 class CaptureProfileRequest(_message.Message):
     __slots__ = ()

@@ -26,7 +26,7 @@ if _version_not_supported:
 
 
 class AdminServiceStub:
-    """Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    """Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
 
@@ -56,6 +56,11 @@ class AdminServiceStub:
                 request_serializer=corvo_dot_v1_dot_admin__pb2.ImportJobsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_admin__pb2.ImportJobsResponse.FromString,
                 _registered_method=True)
+        self.PurgeJobs = channel.unary_unary(
+                '/corvo.v1.AdminService/PurgeJobs',
+                request_serializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.FromString,
+                _registered_method=True)
         self.CaptureProfile = channel.unary_unary(
                 '/corvo.v1.AdminService/CaptureProfile',
                 request_serializer=corvo_dot_v1_dot_admin__pb2.CaptureProfileRequest.SerializeToString,
@@ -64,7 +69,7 @@ class AdminServiceStub:
 
 
 class AdminServiceServicer:
-    """Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    """Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
 
@@ -105,6 +110,15 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PurgeJobs(self, request, context):
+        """Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+        and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+        to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CaptureProfile(self, request, context):
         """Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,
         `PROFILE_RUNNING`). REST: `GET /api/v1/debug/profile`.
@@ -136,6 +150,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_admin__pb2.ImportJobsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_admin__pb2.ImportJobsResponse.SerializeToString,
             ),
+            'PurgeJobs': grpc.unary_unary_rpc_method_handler(
+                    servicer.PurgeJobs,
+                    request_deserializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.SerializeToString,
+            ),
             'CaptureProfile': grpc.unary_unary_rpc_method_handler(
                     servicer.CaptureProfile,
                     request_deserializer=corvo_dot_v1_dot_admin__pb2.CaptureProfileRequest.FromString,
@@ -150,7 +169,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AdminService:
-    """Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+    """Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
     /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
     """
 
@@ -252,6 +271,33 @@ class AdminService:
             '/corvo.v1.AdminService/ImportJobs',
             corvo_dot_v1_dot_admin__pb2.ImportJobsRequest.SerializeToString,
             corvo_dot_v1_dot_admin__pb2.ImportJobsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PurgeJobs(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AdminService/PurgeJobs',
+            corvo_dot_v1_dot_admin__pb2.PurgeJobsRequest.SerializeToString,
+            corvo_dot_v1_dot_admin__pb2.PurgeJobsResponse.FromString,
             options,
             channel_credentials,
             insecure,

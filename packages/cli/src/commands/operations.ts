@@ -2,6 +2,7 @@ import type { AnyCommand, CommandSpec, Flags } from "../command.js";
 import { text } from "../command.js";
 import { exitCodes, Failure, usageFailure } from "../failure.js";
 import type { Session } from "../session.js";
+import { durationFlagMs } from "../time.js";
 import { jobStates, knownWord } from "../words.js";
 import { cluster } from "./cluster.js";
 
@@ -80,6 +81,44 @@ async function received(session: Session, path: string, parts: AsyncIterable<Uin
     throw new Failure(exitCodes.failed, `${path} cannot be written: ${message}`);
   }
 }
+
+const purge: CommandSpec = {
+  name: "purge",
+  group: "Operations",
+  summary: "delete old finished jobs now, to free disk space",
+  client: true,
+  mutates: true,
+  examples: ["corvo purge", "corvo purge --older-than 24h --yes", "corvo purge --older-than 0s --yes"],
+  flags: [
+    {
+      flags: "--older-than <duration>",
+      description: "delete jobs that finished longer ago than this, or all with 0s; default: the server's --retention",
+    },
+  ],
+  notes: [
+    "Deletes completed, dead and cancelled jobs of all namespaces, and frees the space of jobs that were deleted before. It needs an admin, and it works on a full disk.",
+    "The server deletes whole files, so a job stays if it shares its file with a newer job. With --older-than you are asked first, and a script needs --yes.",
+  ],
+  async run(session, _args, flags) {
+    const olderThan = text(flags, "olderThan");
+    const ageMs = olderThan === undefined ? undefined : durationFlagMs("--older-than", olderThan);
+    const which = ageMs === 0 ? "all finished jobs" : `the jobs that finished more than ${olderThan} ago`;
+    if (ageMs !== undefined && !(await session.confirm(`Delete ${which}, including dead ones, in all namespaces?`)))
+      return exitCodes.failed;
+    const answer = await session.client.call("POST", "/api/v1/admin/purge", {
+      body: JSON.stringify({ older_than: olderThan }),
+    });
+    const { completed = 0, dead = 0, cancelled = 0 } = JSON.parse(answer.text) as Record<string, number>;
+    const jobs = Number(completed) + Number(dead) + Number(cancelled);
+    session.wrote(
+      answer,
+      "",
+      `Finished jobs purged: ${jobs} (${completed} completed, ${dead} dead, ${cancelled} cancelled)`,
+    );
+    if (jobs === 0 && ageMs === undefined && !session.dryRun && session.io.stdoutIsTty)
+      session.hint("to delete jobs before their retention expires: corvo purge --older-than 24h");
+  },
+};
 
 /** Jobs that would have run by themselves. */
 const unfinished = "pending,active,retrying,scheduled";
@@ -271,6 +310,7 @@ const profile: CommandSpec = {
 export const operationCommands: readonly AnyCommand[] = [
   backup,
   restore,
+  purge,
   cluster,
   { name: "debug", group: "Server", summary: "inspect a server", subcommands: [runtime, profile] },
 ];

@@ -1,8 +1,8 @@
-import { PurgeCommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { encodePurgeResult, PurgeCommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { forgetRelations } from "../batch/join.js";
 import type { Command } from "../state/command.js";
 import type { State } from "../state/state.js";
-import type { FinishedCounts } from "../tables/archive.js";
+import type { ArchiveSegment, FinishedCounts } from "../tables/archive.js";
 import { EventType } from "../tables/events.js";
 import type { Queue } from "../tables/queues.js";
 import { Hashed } from "../tables/rolling-hash.js";
@@ -14,10 +14,19 @@ const encoder = new TextEncoder();
  * Drops finished jobs that ended before a time: whole archive segments whose newest job ended before it, oldest first.
  */
 export function purge(s: State, c: Command): void {
-  purgeEnded(s, reader.read(c.buf, c.start, c.end).endedBeforeMs);
+  const { endedBeforeMs, segmentSpanMs, dropsDeleted } = reader.read(c.buf, c.start, c.end);
+  if (segmentSpanMs > 0) s.archive.segmentSpanMs = segmentSpanMs;
+  const counts = purgeEnded(s, endedBeforeMs, dropsDeleted);
+  if (s.answering) encodePurgeResult(s.out, counts);
 }
 
-export function purgeEnded(s: State, endedBeforeMs: number): void {
+/** Reports whether a purge drops this segment once it is the oldest. */
+export function isPurgeable(s: State, segment: ArchiveSegment, endedBeforeMs: number, dropsDeleted: boolean): boolean {
+  if (segment.newestMs < endedBeforeMs) return true;
+  return dropsDeleted && ![...segment.counts.keys()].some((serial) => s.queues.bySerial.has(serial));
+}
+
+export function purgeEnded(s: State, endedBeforeMs: number, dropsDeleted = false): FinishedCounts {
   const counts: FinishedCounts = { completed: 0, dead: 0, cancelled: 0 };
   forgetRelations(s, endedBeforeMs);
   const queueOf = (serial: number): Queue | undefined => {
@@ -25,13 +34,14 @@ export function purgeEnded(s: State, endedBeforeMs: number): void {
     if (queue !== undefined) s.touchQueue(queue);
     return queue;
   };
-  const last = s.archive.purge(endedBeforeMs, queueOf, counts);
-  if (last === 0) return;
+  const last = s.archive.purge((segment) => isPurgeable(s, segment, endedBeforeMs, dropsDeleted), queueOf, counts);
+  if (last === 0) return counts;
   s.feed?.purged(last);
   s.marks.dropThrough(last);
   s.deleted.dropThrough(last);
   s.hash.mix(Hashed.purged, last, s.archive.next.segment);
   reportPurge(s, endedBeforeMs, counts);
+  return counts;
 }
 
 /** Writes one event for all jobs, because there can be millions. */

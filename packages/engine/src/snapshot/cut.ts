@@ -83,6 +83,7 @@ class Cut implements SnapshotCut, ObjectCut {
       queueSerial: s.queues.lastSerial,
       archiveSegment: archive.next.segment,
       archiveOffset: archive.next.offset,
+      archiveSpanMs: archive.segmentSpanMs,
       lastEvent: s.events.lastSeq,
       jobRows: s.jobs.rows,
       lockRows: s.locks.rows,

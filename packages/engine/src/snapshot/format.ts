@@ -41,6 +41,7 @@ export const headerFields = [
   "queueSerial",
   "archiveSegment",
   "archiveOffset",
+  "archiveSpanMs",
   "lastEvent",
   "jobRows",
   "lockRows",

@@ -152,6 +152,7 @@ class Restore {
     s.workers.freeNumbers = this.numbers(NumberList.freeWorkers);
     s.archive.next.segment = h.archiveSegment;
     s.archive.next.offset = h.archiveOffset;
+    s.archive.segmentSpanMs = h.archiveSpanMs;
     s.events.restored(h.lastEvent);
     const { garbage } = s;
     garbage.lists = this.numbers(NumberList.garbage);

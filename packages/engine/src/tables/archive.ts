@@ -42,6 +42,8 @@ export class Archive {
   segments: ArchiveSegment[] = [];
   /** Position of the next record. */
   readonly next: ArchivePlace = { segment: 1, offset: 0 };
+  /** Jobs that finish in different periods of this length go to different segments. With 0, only the size ends a segment. */
+  segmentSpanMs = 0;
   /** Called before the data of a segment change. */
   beforeChange: (segment: ArchiveSegment) => void = () => {};
   /** Receives records for the read view. Undefined: there is no view. */
@@ -65,7 +67,7 @@ export class Archive {
     countAs: keyof FinishedCounts,
   ): ArchivePlace {
     const size = bytes.length + this.overheadBytes;
-    if (this.next.offset > 0 && this.next.offset + size > this.segmentBytesMax) {
+    if (this.next.offset > 0 && (this.next.offset + size > this.segmentBytesMax || this.isLaterPeriod(nowMs))) {
       this.next.segment++;
       this.next.offset = 0;
     }
@@ -81,6 +83,11 @@ export class Archive {
     if (this.feed !== undefined) this.feed.finished(this.place, seq, queueSerial, bytes);
     this.next.offset += size;
     return this.place;
+  }
+
+  private isLaterPeriod(nowMs: number): boolean {
+    const span = this.segmentSpanMs;
+    return span > 0 && Math.floor(nowMs / span) > Math.floor(this.running().newestMs / span);
   }
 
   private running(): ArchiveSegment {
@@ -109,12 +116,16 @@ export class Archive {
   }
 
   /**
-   * Drops the oldest segments whose newest job ended before this time, and adds their counts to `purged`. Returns the
+   * Drops the oldest segments as long as `mayDrop` agrees, and adds their counts to `purged`. Returns the
    * highest dropped number. 0: none.
    */
-  purge(endedBeforeMs: number, queueOf: (serial: number) => Queue | undefined, purged: FinishedCounts): number {
+  purge(
+    mayDrop: (segment: ArchiveSegment) => boolean,
+    queueOf: (serial: number) => Queue | undefined,
+    purged: FinishedCounts,
+  ): number {
     const dropped: number[] = [];
-    while (this.segments.length > 0 && this.segments[0].newestMs < endedBeforeMs) {
+    while (this.segments.length > 0 && mayDrop(this.segments[0])) {
       const segment = this.segments.shift()!;
       dropped.push(segment.number);
       for (const [serial, counts] of segment.counts) {

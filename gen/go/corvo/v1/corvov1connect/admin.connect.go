@@ -43,6 +43,8 @@ const (
 	AdminServiceExportJobsProcedure = "/corvo.v1.AdminService/ExportJobs"
 	// AdminServiceImportJobsProcedure is the fully-qualified name of the AdminService's ImportJobs RPC.
 	AdminServiceImportJobsProcedure = "/corvo.v1.AdminService/ImportJobs"
+	// AdminServicePurgeJobsProcedure is the fully-qualified name of the AdminService's PurgeJobs RPC.
+	AdminServicePurgeJobsProcedure = "/corvo.v1.AdminService/PurgeJobs"
 	// AdminServiceCaptureProfileProcedure is the fully-qualified name of the AdminService's
 	// CaptureProfile RPC.
 	AdminServiceCaptureProfileProcedure = "/corvo.v1.AdminService/CaptureProfile"
@@ -67,6 +69,10 @@ type AdminServiceClient interface {
 	// Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
 	// /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
+	// Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+	// and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+	// to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+	PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error)
 	// Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,
 	// `PROFILE_RUNNING`). REST: `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error)
@@ -109,6 +115,12 @@ func NewAdminServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(adminServiceMethods.ByName("ImportJobs")),
 			connect.WithClientOptions(opts...),
 		),
+		purgeJobs: connect.NewClient[v1.PurgeJobsRequest, v1.PurgeJobsResponse](
+			httpClient,
+			baseURL+AdminServicePurgeJobsProcedure,
+			connect.WithSchema(adminServiceMethods.ByName("PurgeJobs")),
+			connect.WithClientOptions(opts...),
+		),
 		captureProfile: connect.NewClient[v1.CaptureProfileRequest, v1.CaptureProfileResponse](
 			httpClient,
 			baseURL+AdminServiceCaptureProfileProcedure,
@@ -125,6 +137,7 @@ type adminServiceClient struct {
 	restore        *connect.Client[v1.RestoreRequest, v1.RestoreResponse]
 	exportJobs     *connect.Client[v1.ExportJobsRequest, v1.ExportJobsResponse]
 	importJobs     *connect.Client[v1.ImportJobsRequest, v1.ImportJobsResponse]
+	purgeJobs      *connect.Client[v1.PurgeJobsRequest, v1.PurgeJobsResponse]
 	captureProfile *connect.Client[v1.CaptureProfileRequest, v1.CaptureProfileResponse]
 }
 
@@ -146,6 +159,11 @@ func (c *adminServiceClient) ExportJobs(ctx context.Context, req *connect.Reques
 // ImportJobs calls corvo.v1.AdminService.ImportJobs.
 func (c *adminServiceClient) ImportJobs(ctx context.Context, req *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error) {
 	return c.importJobs.CallUnary(ctx, req)
+}
+
+// PurgeJobs calls corvo.v1.AdminService.PurgeJobs.
+func (c *adminServiceClient) PurgeJobs(ctx context.Context, req *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error) {
+	return c.purgeJobs.CallUnary(ctx, req)
 }
 
 // CaptureProfile calls corvo.v1.AdminService.CaptureProfile.
@@ -172,6 +190,10 @@ type AdminServiceHandler interface {
 	// Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
 	// /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
+	// Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+	// and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+	// to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+	PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error)
 	// Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,
 	// `PROFILE_RUNNING`). REST: `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error)
@@ -210,6 +232,12 @@ func NewAdminServiceHandler(svc AdminServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(adminServiceMethods.ByName("ImportJobs")),
 		connect.WithHandlerOptions(opts...),
 	)
+	adminServicePurgeJobsHandler := connect.NewUnaryHandler(
+		AdminServicePurgeJobsProcedure,
+		svc.PurgeJobs,
+		connect.WithSchema(adminServiceMethods.ByName("PurgeJobs")),
+		connect.WithHandlerOptions(opts...),
+	)
 	adminServiceCaptureProfileHandler := connect.NewUnaryHandler(
 		AdminServiceCaptureProfileProcedure,
 		svc.CaptureProfile,
@@ -227,6 +255,8 @@ func NewAdminServiceHandler(svc AdminServiceHandler, opts ...connect.HandlerOpti
 			adminServiceExportJobsHandler.ServeHTTP(w, r)
 		case AdminServiceImportJobsProcedure:
 			adminServiceImportJobsHandler.ServeHTTP(w, r)
+		case AdminServicePurgeJobsProcedure:
+			adminServicePurgeJobsHandler.ServeHTTP(w, r)
 		case AdminServiceCaptureProfileProcedure:
 			adminServiceCaptureProfileHandler.ServeHTTP(w, r)
 		default:
@@ -252,6 +282,10 @@ func (UnimplementedAdminServiceHandler) ExportJobs(context.Context, *connect.Req
 
 func (UnimplementedAdminServiceHandler) ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AdminService.ImportJobs is not implemented"))
+}
+
+func (UnimplementedAdminServiceHandler) PurgeJobs(context.Context, *connect.Request[v1.PurgeJobsRequest]) (*connect.Response[v1.PurgeJobsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AdminService.PurgeJobs is not implemented"))
 }
 
 func (UnimplementedAdminServiceHandler) CaptureProfile(context.Context, *connect.Request[v1.CaptureProfileRequest]) (*connect.Response[v1.CaptureProfileResponse], error) {

@@ -27,6 +27,7 @@ const (
 	AdminService_Restore_FullMethodName        = "/corvo.v1.AdminService/Restore"
 	AdminService_ExportJobs_FullMethodName     = "/corvo.v1.AdminService/ExportJobs"
 	AdminService_ImportJobs_FullMethodName     = "/corvo.v1.AdminService/ImportJobs"
+	AdminService_PurgeJobs_FullMethodName      = "/corvo.v1.AdminService/PurgeJobs"
 	AdminService_CaptureProfile_FullMethodName = "/corvo.v1.AdminService/CaptureProfile"
 )
 
@@ -34,7 +35,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+// Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
 // /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
 type AdminServiceClient interface {
 	// Streams one consistent archive with checksums of all data: jobs in every state with their history, queues,
@@ -54,6 +55,10 @@ type AdminServiceClient interface {
 	// Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
 	// /api/v1/admin/restore`.
 	ImportJobs(ctx context.Context, in *ImportJobsRequest, opts ...grpc.CallOption) (*ImportJobsResponse, error)
+	// Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+	// and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+	// to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+	PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error)
 	// Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,
 	// `PROFILE_RUNNING`). REST: `GET /api/v1/debug/profile`.
 	CaptureProfile(ctx context.Context, in *CaptureProfileRequest, opts ...grpc.CallOption) (*CaptureProfileResponse, error)
@@ -128,6 +133,16 @@ func (c *adminServiceClient) ImportJobs(ctx context.Context, in *ImportJobsReque
 	return out, nil
 }
 
+func (c *adminServiceClient) PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PurgeJobsResponse)
+	err := c.cc.Invoke(ctx, AdminService_PurgeJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *adminServiceClient) CaptureProfile(ctx context.Context, in *CaptureProfileRequest, opts ...grpc.CallOption) (*CaptureProfileResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CaptureProfileResponse)
@@ -142,7 +157,7 @@ func (c *adminServiceClient) CaptureProfile(ctx context.Context, in *CaptureProf
 // All implementations must embed UnimplementedAdminServiceServer
 // for forward compatibility.
 //
-// Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+// Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
 // /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
 type AdminServiceServer interface {
 	// Streams one consistent archive with checksums of all data: jobs in every state with their history, queues,
@@ -162,6 +177,10 @@ type AdminServiceServer interface {
 	// Enqueues every job of such a JSON as a new pending job with a new ID. The node need not be empty. REST: `POST
 	// /api/v1/admin/restore`.
 	ImportJobs(context.Context, *ImportJobsRequest) (*ImportJobsResponse, error)
+	// Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+	// and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+	// to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+	PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error)
 	// Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,
 	// `PROFILE_RUNNING`). REST: `GET /api/v1/debug/profile`.
 	CaptureProfile(context.Context, *CaptureProfileRequest) (*CaptureProfileResponse, error)
@@ -186,6 +205,9 @@ func (UnimplementedAdminServiceServer) ExportJobs(*ExportJobsRequest, grpc.Serve
 }
 func (UnimplementedAdminServiceServer) ImportJobs(context.Context, *ImportJobsRequest) (*ImportJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportJobs not implemented")
+}
+func (UnimplementedAdminServiceServer) PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PurgeJobs not implemented")
 }
 func (UnimplementedAdminServiceServer) CaptureProfile(context.Context, *CaptureProfileRequest) (*CaptureProfileResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CaptureProfile not implemented")
@@ -258,6 +280,24 @@ func _AdminService_ImportJobs_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_PurgeJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PurgeJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).PurgeJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_PurgeJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).PurgeJobs(ctx, req.(*PurgeJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_CaptureProfile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CaptureProfileRequest)
 	if err := dec(in); err != nil {
@@ -286,6 +326,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ImportJobs",
 			Handler:    _AdminService_ImportJobs_Handler,
+		},
+		{
+			MethodName: "PurgeJobs",
+			Handler:    _AdminService_PurgeJobs_Handler,
 		},
 		{
 			MethodName: "CaptureProfile",

@@ -244,8 +244,22 @@ class StateHashCommand(_message.Message):
 class PurgeCommand(_message.Message):
     __slots__ = ()
     ENDED_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
+    SEGMENT_SPAN_MS_FIELD_NUMBER: _ClassVar[int]
+    DROPS_DELETED_FIELD_NUMBER: _ClassVar[int]
     ended_before_ms: int
-    def __init__(self, ended_before_ms: _Optional[int] = ...) -> None: ...
+    segment_span_ms: int
+    drops_deleted: bool
+    def __init__(self, ended_before_ms: _Optional[int] = ..., segment_span_ms: _Optional[int] = ..., drops_deleted: _Optional[bool] = ...) -> None: ...
+
+class PurgeResult(_message.Message):
+    __slots__ = ()
+    COMPLETED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    completed: int
+    dead: int
+    cancelled: int
+    def __init__(self, completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ...) -> None: ...
 
 class ScheduleSlotsCommand(_message.Message):
     __slots__ = ()

@@ -7,13 +7,14 @@
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
+import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file corvo/v1/admin.proto.
  */
 export const file_corvo_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9hZG1pbi5wcm90bxIIY29ydm8udjEiDwoNQmFja3VwUmVxdWVzdCIeCg5CYWNrdXBSZXNwb25zZRIMCgRkYXRhGAEgASgMIkoKDlJlc3RvcmVSZXF1ZXN0EgwKBGRhdGEYASABKAwSEgoKY2x1c3Rlcl9pZBgCIAEoCRIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCKcAQoPUmVzdG9yZVJlc3BvbnNlEhYKDmNvbnRlbnRfZGlnZXN0GAEgASgJEhEKCWxpdmVfam9icxgCIAEoBBIVCg1maW5pc2hlZF9qb2JzGAMgASgEEg4KBnF1ZXVlcxgEIAEoBBISCgpjbHVzdGVyX2lkGAUgASgJEhEKCWxvZ19pbmRleBgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCSImChFFeHBvcnRKb2JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiIgoSRXhwb3J0Sm9ic1Jlc3BvbnNlEgwKBGRhdGEYASABKAwiWwoRSW1wb3J0Sm9ic1JlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCgluYW1lc3BhY2UYAiABKAkSDQoFc3RhdGUYAyADKAkSFgoNdmFsaWRhdGVfb25seRi+ASABKAgiZgoSSW1wb3J0Sm9ic1Jlc3BvbnNlEhUKDXJlc3RvcmVkX2pvYnMYASABKAQSEQoJbmFtZXNwYWNlGAIgASgJEhQKDHNraXBwZWRfam9icxgDIAEoBBIQCgh3YXJuaW5ncxgEIAMoCSI2ChVDYXB0dXJlUHJvZmlsZVJlcXVlc3QSDAoEa2luZBgBIAEoCRIPCgdzZWNvbmRzGAIgASgNIiYKFkNhcHR1cmVQcm9maWxlUmVzcG9uc2USDAoEZGF0YRgBIAEoDDL2AwoMQWRtaW5TZXJ2aWNlElcKBkJhY2t1cBIXLmNvcnZvLnYxLkJhY2t1cFJlcXVlc3QaGC5jb3J2by52MS5CYWNrdXBSZXNwb25zZSIYkAIBorUYEQoFYWRtaW4SBHJlYWQYByAFMAESWAoHUmVzdG9yZRIYLmNvcnZvLnYxLlJlc3RvcmVSZXF1ZXN0GhkuY29ydm8udjEuUmVzdG9yZVJlc3BvbnNlIhaitRgSCgVhZG1pbhIFd3JpdGUYByAFKAESYwoKRXhwb3J0Sm9icxIbLmNvcnZvLnYxLkV4cG9ydEpvYnNSZXF1ZXN0GhwuY29ydm8udjEuRXhwb3J0Sm9ic1Jlc3BvbnNlIhiQAgGitRgRCgVhZG1pbhIEcmVhZBgDIAUwARJfCgpJbXBvcnRKb2JzEhsuY29ydm8udjEuSW1wb3J0Sm9ic1JlcXVlc3QaHC5jb3J2by52MS5JbXBvcnRKb2JzUmVzcG9uc2UiFqK1GBIKBWFkbWluEgV3cml0ZRgGIAUSbQoOQ2FwdHVyZVByb2ZpbGUSHy5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlcXVlc3QaIC5jb3J2by52MS5DYXB0dXJlUHJvZmlsZVJlc3BvbnNlIhiQAgGitRgRCgVkZWJ1ZxIEcmVhZBgHIAVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("ChRjb3J2by92MS9hZG1pbi5wcm90bxIIY29ydm8udjEiDwoNQmFja3VwUmVxdWVzdCIeCg5CYWNrdXBSZXNwb25zZRIMCgRkYXRhGAEgASgMIkoKDlJlc3RvcmVSZXF1ZXN0EgwKBGRhdGEYASABKAwSEgoKY2x1c3Rlcl9pZBgCIAEoCRIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCKcAQoPUmVzdG9yZVJlc3BvbnNlEhYKDmNvbnRlbnRfZGlnZXN0GAEgASgJEhEKCWxpdmVfam9icxgCIAEoBBIVCg1maW5pc2hlZF9qb2JzGAMgASgEEg4KBnF1ZXVlcxgEIAEoBBISCgpjbHVzdGVyX2lkGAUgASgJEhEKCWxvZ19pbmRleBgGIAEoBBIQCgh3YXJuaW5ncxgHIAMoCSImChFFeHBvcnRKb2JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiIgoSRXhwb3J0Sm9ic1Jlc3BvbnNlEgwKBGRhdGEYASABKAwiWwoRSW1wb3J0Sm9ic1JlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCgluYW1lc3BhY2UYAiABKAkSDQoFc3RhdGUYAyADKAkSFgoNdmFsaWRhdGVfb25seRi+ASABKAgiZgoSSW1wb3J0Sm9ic1Jlc3BvbnNlEhUKDXJlc3RvcmVkX2pvYnMYASABKAQSEQoJbmFtZXNwYWNlGAIgASgJEhQKDHNraXBwZWRfam9icxgDIAEoBBIQCgh3YXJuaW5ncxgEIAMoCSJGChBQdXJnZUpvYnNSZXF1ZXN0EhoKCm9sZGVyX3RoYW4YASABKAlCBoq1GAJgQBIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJfChFQdXJnZUpvYnNSZXNwb25zZRIZCgljb21wbGV0ZWQYASABKARCBoq1GAIYARIUCgRkZWFkGAIgASgEQgaKtRgCGAESGQoJY2FuY2VsbGVkGAMgASgEQgaKtRgCGAEiNgoVQ2FwdHVyZVByb2ZpbGVSZXF1ZXN0EgwKBGtpbmQYASABKAkSDwoHc2Vjb25kcxgCIAEoDSImChZDYXB0dXJlUHJvZmlsZVJlc3BvbnNlEgwKBGRhdGEYASABKAwyiQUKDEFkbWluU2VydmljZRJXCgZCYWNrdXASFy5jb3J2by52MS5CYWNrdXBSZXF1ZXN0GhguY29ydm8udjEuQmFja3VwUmVzcG9uc2UiGJACAaK1GBEKBWFkbWluEgRyZWFkGAcgBTABElgKB1Jlc3RvcmUSGC5jb3J2by52MS5SZXN0b3JlUmVxdWVzdBoZLmNvcnZvLnYxLlJlc3RvcmVSZXNwb25zZSIWorUYEgoFYWRtaW4SBXdyaXRlGAcgBSgBEmMKCkV4cG9ydEpvYnMSGy5jb3J2by52MS5FeHBvcnRKb2JzUmVxdWVzdBocLmNvcnZvLnYxLkV4cG9ydEpvYnNSZXNwb25zZSIYkAIBorUYEQoFYWRtaW4SBHJlYWQYAyAFMAESXwoKSW1wb3J0Sm9icxIbLmNvcnZvLnYxLkltcG9ydEpvYnNSZXF1ZXN0GhwuY29ydm8udjEuSW1wb3J0Sm9ic1Jlc3BvbnNlIhaitRgSCgVhZG1pbhIFd3JpdGUYBiAFEpABCglQdXJnZUpvYnMSGi5jb3J2by52MS5QdXJnZUpvYnNSZXF1ZXN0GhsuY29ydm8udjEuUHVyZ2VKb2JzUmVzcG9uc2UiSpK1GBIyDklOVEVSTkFMX0VSUk9SQAGitRgSCgVhZG1pbhIFd3JpdGUYByAFgtPkkwIYOgEqIhMvYXBpL3YxL2FkbWluL3B1cmdlEm0KDkNhcHR1cmVQcm9maWxlEh8uY29ydm8udjEuQ2FwdHVyZVByb2ZpbGVSZXF1ZXN0GiAuY29ydm8udjEuQ2FwdHVyZVByb2ZpbGVSZXNwb25zZSIYkAIBorUYEQoFZGVidWcSBHJlYWQYByAFQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_google_api_annotations]);
 
 /**
  * Request of Backup.
@@ -278,6 +279,70 @@ export const ImportJobsResponseSchema: GenMessage<ImportJobsResponse> = /*@__PUR
   messageDesc(file_corvo_v1_admin, 7);
 
 /**
+ * Selects the finished jobs to delete.
+ *
+ * @generated from message corvo.v1.PurgeJobsRequest
+ */
+export type PurgeJobsRequest = Message<"corvo.v1.PurgeJobsRequest"> & {
+  /**
+   * Deletes the completed, dead and cancelled jobs that finished longer ago than this, for example `24h`. `0s` deletes all of
+   * them. The default is the server's `--retention`.
+   *
+   * @generated from field: string older_than = 1;
+   */
+  olderThan: string;
+
+  /**
+   * Dry run: validates the request and returns the same errors, but changes nothing. The response is empty.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.PurgeJobsRequest.
+ * Use `create(PurgeJobsRequestSchema)` to create a new message.
+ */
+export const PurgeJobsRequestSchema: GenMessage<PurgeJobsRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_admin, 8);
+
+/**
+ * The jobs that a purge has deleted.
+ *
+ * @generated from message corvo.v1.PurgeJobsResponse
+ */
+export type PurgeJobsResponse = Message<"corvo.v1.PurgeJobsResponse"> & {
+  /**
+   * Number of completed jobs.
+   *
+   * @generated from field: uint64 completed = 1;
+   */
+  completed: bigint;
+
+  /**
+   * Number of dead jobs.
+   *
+   * @generated from field: uint64 dead = 2;
+   */
+  dead: bigint;
+
+  /**
+   * Number of cancelled jobs.
+   *
+   * @generated from field: uint64 cancelled = 3;
+   */
+  cancelled: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.PurgeJobsResponse.
+ * Use `create(PurgeJobsResponseSchema)` to create a new message.
+ */
+export const PurgeJobsResponseSchema: GenMessage<PurgeJobsResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_admin, 9);
+
+/**
  * Selects the profile to record.
  *
  * @generated from message corvo.v1.CaptureProfileRequest
@@ -304,7 +369,7 @@ export type CaptureProfileRequest = Message<"corvo.v1.CaptureProfileRequest"> & 
  * Use `create(CaptureProfileRequestSchema)` to create a new message.
  */
 export const CaptureProfileRequestSchema: GenMessage<CaptureProfileRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_admin, 8);
+  messageDesc(file_corvo_v1_admin, 10);
 
 /**
  * A profile.
@@ -325,10 +390,10 @@ export type CaptureProfileResponse = Message<"corvo.v1.CaptureProfileResponse"> 
  * Use `create(CaptureProfileResponseSchema)` to create a new message.
  */
 export const CaptureProfileResponseSchema: GenMessage<CaptureProfileResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_admin, 9);
+  messageDesc(file_corvo_v1_admin, 11);
 
 /**
- * Backups, restores and profiles. Over REST these are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
+ * Backups, restores, profiles and purges. Over REST the first three are `GET /api/v1/admin/backup`, `POST /api/v1/admin/restore` and `GET
  * /api/v1/debug/profile`. Their bodies are plain bytes of any length, so they have no HTTP rules here.
  *
  * @generated from service corvo.v1.AdminService
@@ -382,6 +447,18 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof ImportJobsRequestSchema;
     output: typeof ImportJobsResponseSchema;
+  },
+  /**
+   * Deletes finished jobs of all namespaces now, to free disk space. It also frees the space of jobs that were deleted before,
+   * and it works on a full disk. The server deletes whole files, oldest first, and stops at the first file with a job that has
+   * to stay. A call that selects a namespace other than `default` is rejected (`invalid_argument`, `INVALID_VALUE`).
+   *
+   * @generated from rpc corvo.v1.AdminService.PurgeJobs
+   */
+  purgeJobs: {
+    methodKind: "unary";
+    input: typeof PurgeJobsRequestSchema;
+    output: typeof PurgeJobsResponseSchema;
   },
   /**
    * Records where this node spends its time or memory. Only one profile can run at a time (`failed_precondition`,

@@ -283,7 +283,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * Idempotency key, up to 128 bytes. A request that repeats the key within an hour gets the first response again; a
    * different request with the same key fails with `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 keys
-   * and 256 MiB of responses. Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
+   * and 256 MiB of responses, or fewer while its memory is short.
+   * Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
    * Empty: none.
    *
    * @generated from field: string request_id = 110;
@@ -857,7 +858,7 @@ export type FetchRequest = Message<"corvo.v1.FetchRequest"> & {
   leaseDuration: number;
 
   /**
-   * Idempotency key: a retry returns the same lease. See EnqueueRequest.request_id. Empty: none.
+   * Idempotency key: a retry returns the same lease, or no job if that lease is gone. See EnqueueRequest.request_id. Empty: none.
    *
    * @generated from field: string request_id = 110;
    */
@@ -1037,7 +1038,7 @@ export type FetchBatchRequest = Message<"corvo.v1.FetchBatchRequest"> & {
   count: number;
 
   /**
-   * Idempotency key: a retry returns the same leases. See EnqueueRequest.request_id. Empty: none.
+   * Idempotency key: a retry returns those of its leases that still exist. See EnqueueRequest.request_id. Empty: none.
    *
    * @generated from field: string request_id = 110;
    */
@@ -1665,8 +1666,8 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
 
   /**
    * Idempotency key of the frame, up to 128 bytes, remembered for an hour. The same frame can be sent again, also on
-   * another stream: it takes effect once and gets the first response, with the leases that were lost with a broken
-   * connection. `request_id` is part of the content: send it unchanged. Empty: none.
+   * another stream: it takes effect once and gets the first response, with those of its leases that still
+   * exist. `request_id` is part of the content: send it unchanged. Empty: none.
    *
    * @generated from field: string retry_id = 110;
    */

@@ -913,6 +913,10 @@ export class PurgeCommandReader extends Reader {
   endedBeforeMs = -0;
   endedBeforeMsLo = -0;
   endedBeforeMsHi = -0;
+  segmentSpanMs = -0;
+  segmentSpanMsLo = -0;
+  segmentSpanMsHi = -0;
+  dropsDeleted = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -922,6 +926,10 @@ export class PurgeCommandReader extends Reader {
     this.endedBeforeMs = 0;
     this.endedBeforeMsLo = 0;
     this.endedBeforeMsHi = 0;
+    this.segmentSpanMs = 0;
+    this.segmentSpanMsLo = 0;
+    this.segmentSpanMsHi = 0;
+    this.dropsDeleted = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -957,6 +965,41 @@ export class PurgeCommandReader extends Reader {
           }
           break;
         }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.segmentSpanMs = this.segmentSpanMsLo = short >> 2;
+            this.segmentSpanMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.segmentSpanMs = this.hi * 4294967296 + this.lo;
+            this.segmentSpanMsLo = this.lo;
+            this.segmentSpanMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.dropsDeleted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.dropsDeleted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -968,16 +1011,150 @@ export class PurgeCommandReader extends Reader {
 /** Tags of corvo.internal.v1.PurgeCommand for the put functions. */
 export const PurgeCommandTag = {
   endedBeforeMs: 8,
+  segmentSpanMs: 16,
+  dropsDeleted: 24,
 } as const;
 
 /** What `encodePurgeCommand` writes. What is absent or zero is not written. */
 export interface PurgeCommandInit {
   endedBeforeMs?: number | bigint;
+  segmentSpanMs?: number | bigint;
+  dropsDeleted?: boolean;
 }
 
 /** Writes the fields of corvo.internal.v1.PurgeCommand, without a length before them. */
 export function encodePurgeCommand(w: Writer, init: PurgeCommandInit): void {
   if (init.endedBeforeMs !== undefined && init.endedBeforeMs != 0) putInt64OrBigInt(w, 8, init.endedBeforeMs);
+  if (init.segmentSpanMs !== undefined && init.segmentSpanMs != 0) putInt64OrBigInt(w, 16, init.segmentSpanMs);
+  if (init.dropsDeleted !== undefined && init.dropsDeleted) putBool(w, 24, init.dropsDeleted);
+}
+
+/** Reads corvo.internal.v1.PurgeResult. */
+export class PurgeResultReader extends Reader {
+  completed = -0;
+  completedLo = -0;
+  completedHi = -0;
+  dead = -0;
+  deadLo = -0;
+  deadHi = -0;
+  cancelled = -0;
+  cancelledLo = -0;
+  cancelledHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.completed = 0;
+    this.completedLo = 0;
+    this.completedHi = 0;
+    this.dead = 0;
+    this.deadLo = 0;
+    this.deadHi = 0;
+    this.cancelled = 0;
+    this.cancelledLo = 0;
+    this.cancelledHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.completed = this.completedLo = short >> 2;
+            this.completedHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.completed = this.hi * 4294967296 + this.lo;
+            this.completedLo = this.lo;
+            this.completedHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.dead = this.deadLo = short >> 2;
+            this.deadHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.dead = this.hi * 4294967296 + this.lo;
+            this.deadLo = this.lo;
+            this.deadHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cancelled = this.cancelledLo = short >> 2;
+            this.cancelledHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancelled = this.hi * 4294967296 + this.lo;
+            this.cancelledLo = this.lo;
+            this.cancelledHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.PurgeResult for the put functions. */
+export const PurgeResultTag = {
+  completed: 8,
+  dead: 16,
+  cancelled: 24,
+} as const;
+
+/** What `encodePurgeResult` writes. What is absent or zero is not written. */
+export interface PurgeResultInit {
+  completed?: number | bigint;
+  dead?: number | bigint;
+  cancelled?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.PurgeResult, without a length before them. */
+export function encodePurgeResult(w: Writer, init: PurgeResultInit): void {
+  if (init.completed !== undefined && init.completed != 0) putInt64OrBigInt(w, 8, init.completed);
+  if (init.dead !== undefined && init.dead != 0) putInt64OrBigInt(w, 16, init.dead);
+  if (init.cancelled !== undefined && init.cancelled != 0) putInt64OrBigInt(w, 24, init.cancelled);
 }
 
 /** Reads corvo.internal.v1.ScheduleSlotsCommand. */

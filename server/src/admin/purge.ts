@@ -1,0 +1,49 @@
+// `corvo purge`: deletes the finished jobs of all shards on demand. Each shard's leader executes its own part.
+import { fromBinary } from "@bufbuild/protobuf";
+import { PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import type { PurgeJobsRequest } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { isRefusal, parseDuration } from "@corvo/protocol";
+import { purgeCommand } from "@corvo/replica";
+import { type Call, refused } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { noteChange } from "../rpc/changes.js";
+import { toRpcError } from "../rpc/context.js";
+import { callerFacts, hasChosenTenant } from "./caller.js";
+
+export async function purgeJobs(group: Group, call: Call, { olderThan, validateOnly }: PurgeJobsRequest) {
+  if (hasChosenTenant(call))
+    throw refused(
+      "INVALID_VALUE",
+      "A purge deletes finished jobs of all namespaces. Select the namespace default, or use a bulk delete for one namespace.",
+    );
+  const ageMs = olderThan === "" ? group.options.retentionMs : parseDuration(olderThan);
+  if (!(ageMs >= 0))
+    throw refused("INVALID_VALUE", "older_than must be a duration that is not negative, such as 24h, 30m or 0s.", {
+      field: "older_than",
+    });
+  const purged = { completed: 0n, dead: 0n, cancelled: 0n };
+  if (validateOnly) {
+    call.addHeader("corvo-validate-only", "true");
+    return purged;
+  }
+  // Jobs finish at the time of the log, which can be ahead of this node's clock.
+  const endedBeforeMs = Math.max(0, Math.floor(Math.max(group.nowMs(), group.replica.engine.logTimeMs) - ageMs) + 1);
+  const command = purgeCommand({ endedBeforeMs, dropsDeleted: true });
+  noteChange(call);
+  const outcomes = await Promise.all(group.shards.map(({ relay }) => relay.call(command)));
+  for (const outcome of outcomes) {
+    if (isRefusal(outcome)) continue;
+    const result = fromBinary(PurgeResultSchema, outcome);
+    for (const state of ["completed", "dead", "cancelled"] as const) purged[state] += result[state];
+  }
+  // The audit log cannot be written when the disk has no room at all.
+  group.log.info("purged finished jobs on request", {
+    ...callerFacts(call),
+    older_than_ms: ageMs,
+    jobs: Number(purged.completed + purged.dead + purged.cancelled),
+  });
+  const refusal = outcomes.find(isRefusal);
+  if (refusal === undefined) return purged;
+  if (outcomes.every(isRefusal)) throw toRpcError(refusal);
+  throw refused("OUTCOME_UNKNOWN", `Only some shards were purged (${refusal.message}). Send the request again.`);
+}

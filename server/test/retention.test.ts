@@ -1,0 +1,74 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, expect, test } from "vitest";
+import { admin } from "./auth-server.js";
+import { cleanUpFromHere } from "./clean-up.js";
+import { serve, type TestServer } from "./harness.js";
+import type { Rest } from "./rest.js";
+import { adminIn, complete, fourShards, within } from "./sharded.js";
+import { withoutSearch } from "./small-files.js";
+
+beforeEach(cleanUpFromHere);
+
+const hourMs = 3_600_000;
+
+async function finishedJob(rest: Rest): Promise<string> {
+  await rest.add("q");
+  return complete(rest, "q");
+}
+
+const exists = async (rest: Rest, id: string): Promise<boolean> => (await rest.get(`jobs/${id}`)).status === 200;
+
+const archiveFiles = ({ dir }: TestServer): string[] =>
+  readdirSync(join(dir, "snapshots", "archive")).filter((name) => name.endsWith(".seg"));
+
+test("on a quiet server, jobs that finish later do not keep an expired job", async () => {
+  const server = await serve({ ...withoutSearch, retention: "10m" });
+  const ids: string[] = [];
+  for (let minute = 0; minute < 13; minute++) {
+    ids.push(await finishedJob(server.rest));
+    await server.advance(60_000);
+  }
+  const kept = await Promise.all(ids.map((id) => exists(server.rest, id)));
+  expect(kept).toEqual([...Array(3).fill(false), ...Array(10).fill(true)]);
+});
+
+test("a server purges right after its start", async () => {
+  const first = await serve(withoutSearch);
+  const id = await finishedJob(first.rest);
+  await first.advance(25 * hourMs);
+  await first.stop();
+  const second = await serve({ ...withoutSearch, retention: "24h" }, first.dir);
+  expect(await exists(second.rest, id)).toBe(true);
+  await second.advance(1000);
+  expect(await exists(second.rest, id)).toBe(false);
+});
+
+test("a purge frees the space of deleted jobs, and deletes other jobs only if they are old enough", async () => {
+  const server = await serve(withoutSearch);
+  const { rest } = server;
+  const purge = async (body?: object) => (await rest.post("admin/purge", body)).json;
+  const nothing = { completed: 0, dead: 0, cancelled: 0 };
+  await rest.delete(`jobs/${await finishedJob(rest)}`);
+  await expect.poll(() => archiveFiles(server)).toHaveLength(1);
+  expect(await purge()).toEqual(nothing);
+  await expect.poll(() => archiveFiles(server)).toEqual([]);
+
+  const old = await finishedJob(rest);
+  await server.advance(3 * hourMs);
+  const recent = await finishedJob(rest);
+  const pending = await rest.add("q");
+  expect(await purge()).toEqual(nothing);
+  await purge({ older_than: "0s", validate_only: true });
+  expect((await rest.post("admin/purge", { older_than: "-1h" })).status).toBe(400);
+  expect(await purge({ older_than: "2h" })).toEqual({ ...nothing, completed: 1 });
+  expect(await Promise.all([old, recent, pending].map((id) => exists(rest, id)))).toEqual([false, true, true]);
+});
+
+test("a purge covers all shards, and is rejected for a single namespace", async () => {
+  const server = await serve({ ...withoutSearch, ...fourShards, "raft-shards": "2" });
+  for (const namespace of ["default", "acme"]) await finishedJob(within(server, namespace));
+  const purge = (headers: Record<string, string>) => server.rest.post("admin/purge", { older_than: "0s" }, headers);
+  expect((await purge(adminIn("acme"))).json.error).toMatch(/all namespaces/);
+  expect((await purge(admin)).json).toEqual({ completed: 2, dead: 0, cancelled: 0 });
+});
