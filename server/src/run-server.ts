@@ -172,12 +172,12 @@ export async function startServer(
     const { reclaimers } = closers.add(startReclaiming(groups));
     closers.add(startArtifactSweeps(groups));
     void early?.close();
-    const { address, connectionFailed } = closers.add(await listen(groups, observers, restart, port));
+    const listening = closers.add(await listen(groups, observers, restart, port));
+    const { address, connectionFailed } = listening;
     for (const { replica, cluster } of groups) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
     void whenMustReopen(memberships).then(restart.request);
     warnIfShardsAreIdle(groups[0]);
-    // A node that still waits for its copy of the state does not know the keys yet.
-    announceReady(address, groups[0].guard.directory.open && !memberships[0]?.receivesCopy, options, log);
+    announceReady(listening, groups[0]);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
       await Promise.all(memberships.map((one) => one.leave()));

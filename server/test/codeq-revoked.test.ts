@@ -46,11 +46,11 @@ async function streamOf(token: string, event: MessageInitShape<typeof WorkerEven
   return answers;
 }
 
-test("a revoked key gets no more events on the port of codeQ's workers", async () => {
+test("a revoked key gets no more events", async () => {
   const { key, revoke } = await newKey("readonly");
   await server.rest.post("enqueue", { queue: "seen" }, admin);
   const wish = { queues: ["seen"], types: ["enqueued"] };
-  const events = clients(url)
+  const events = clients(server.url)
     .worker.subscribe(wish, { headers: { "x-api-key": key } })
     [Symbol.asyncIterator]();
   expect((await events.next()).value.type).toBe("enqueued");

@@ -94,6 +94,7 @@ export async function serveCodeq(
 
 /** Adds codeQ's clients to a server that was started with codeQ's settings. */
 export function asCodeqServer(server: TestServer): CodeqServer {
-  const streamPorts = server.lines.flatMap((line) => /codeQ's streams.* port=(\d+)/.exec(line)?.[1] ?? []).map(Number);
+  const ready = server.lines.find((line) => line.includes("corvo server ready")) ?? "";
+  const streamPorts = [...ready.matchAll(/_stream=\S+:(\d+)/g)].map(([, port]) => Number(port));
   return { ...server, streamPorts, as: (token) => new CodeqClient(server.rest, token) };
 }

@@ -101,11 +101,7 @@ describe("settings", () => {
       rateLimits: { enabled: true, everybody: false, readRps: 2000, readBurst: 4000, writeRps: 1000, writeBurst: 2000 },
       logLevel: "info",
       logFormat: "text",
-      codeq: {
-        ...codeqDefaults,
-        workerStream: { host: "", port: 9091, required: false },
-        producerStream: { host: "", port: 9092, required: false },
-      },
+      codeq: codeqDefaults,
       notices: [],
     });
   });

@@ -154,6 +154,7 @@ export class Http2Server {
       peer: guard.peer,
       http2: true,
       forwarded,
+      allowedPaths: guard.allowedPaths,
       isGone: () => stream.closed || stream.destroyed,
       fail: (cause) => guard.fail(cause, "stream"),
       addHeader(name, value) {

@@ -119,15 +119,18 @@ export class Listener {
     return this.serve(port);
   }
 
-  /** Serves one more port, which was opened `beside` the first one. It is not released, but closed with this listener. */
-  attachOther(port: Port): AddressInfo {
+  /**
+   * Serves some paths on one more port, which was opened `beside` the first one. The port is not released, but closed with
+   * this listener.
+   */
+  attachOther(port: Port, allowedPaths: ReadonlySet<string>): AddressInfo {
     this.otherPorts.push(port);
-    return this.serve(port);
+    return this.serve(port, allowedPaths);
   }
 
-  private serve(port: Port): AddressInfo {
+  private serve(port: Port, allowedPaths?: ReadonlySet<string>): AddressInfo {
     port.attach({
-      connected: (socket) => this.accept(socket),
+      connected: (socket) => this.accept(socket, allowedPaths),
       dropped: (peer, why) => this.context.observe.abuse?.(why, peer),
       failed: (cause) => this.context.onError(cause, "listener"),
     });
@@ -182,10 +185,11 @@ export class Listener {
     return (this.closing ??= this.shutdown(graceMs));
   }
 
-  private accept(socket: Socket): void {
+  private accept(socket: Socket, allowedPaths: ReadonlySet<string> | undefined): void {
     const { observe } = this.context;
     const peer = socket.remoteAddress ?? "";
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
+    guard.allowedPaths = allowedPaths;
     if (!this.shares.add(guard)) return;
     setGuard(socket, guard);
     if (socket instanceof TLSSocket)

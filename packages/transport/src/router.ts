@@ -19,6 +19,8 @@ export interface IncomingRequest {
   readonly http2: boolean;
   /** Another node has handed it on. */
   readonly forwarded: boolean;
+  /** The only paths that the request's port serves. Undefined: it serves all paths. */
+  readonly allowedPaths: ReadonlySet<string> | undefined;
   /** The caller has disconnected. */
   isGone(): boolean;
   /** Reports an exception and ends the connection. */
@@ -50,6 +52,10 @@ export class Router {
   }
 
   route(request: IncomingRequest): void {
+    if (request.allowedPaths?.has(request.path) === false)
+      return isGrpc(request.header)
+        ? refuse(request.exchange(), 200, unknownGrpcMethod)
+        : refuse(request.exchange(), 404, {});
     const { placement } = this.context;
     if (placement === undefined || !placement.active || placement.isHere(request)) return this.serve(request);
     placement

@@ -80,6 +80,8 @@ export class Membership implements Cluster {
   readonly addresses: Addresses;
   /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
   inAllShards: readonly Membership[] = [];
+  /** The address of the peer port, once it is open. */
+  listensOn: string | undefined;
   /** Engine level of the first shard. Undefined: this is that one. */
   followsLevel: (() => number) | undefined;
 
@@ -238,6 +240,7 @@ export class Membership implements Cluster {
     this.follow();
     if (this.hasPeers || this.options.cluster.peerPortGiven) {
       const address = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
+      this.listensOn = address;
       this.log.info("listening for other nodes", { bind: address, advertise: this.self.peerAddress });
     }
     this.watch = new Watch(this.options.clock, raft, this.peers, this.options.cluster.timing.electionTimeoutMs);

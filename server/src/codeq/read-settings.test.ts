@@ -63,8 +63,9 @@ test("the streams have codeQ's ports, others, or none", () => {
     const { workerStream, producerStream } = withStreams(readCodeqSettings(env).settings, { host: "", port });
     return [workerStream?.port, producerStream?.port];
   };
-  expect(of({})).toEqual([9091, 9092]);
-  expect(of({}, 0)).toEqual([undefined, undefined]);
+  expect(of({})).toEqual([undefined, undefined]);
+  expect(of({ DEFAULT_LEASE_SECONDS: "60" })).toEqual([9091, 9092]);
+  expect(of({ DEFAULT_LEASE_SECONDS: "60" }, 0)).toEqual([undefined, undefined]);
   expect(of({ WORKER_STREAM_ADDR: ":7001", PRODUCER_STREAM_ADDR: "off" })).toEqual([7001, undefined]);
 });
 

@@ -166,10 +166,11 @@ function address(text: string): StreamAddress | undefined {
 }
 
 /**
- * Opens the streams on the ports that clients of codeQ expect, unless they were set or the server itself is on a random
- * port, as in tests.
+ * Gives the streams the ports that clients of codeQ expect, if no others were set. A server without any setting of codeQ
+ * opens no such ports, and neither does one that is on a random port, as in tests.
  */
 export function withStreams(settings: CodeqSettings, { host, port }: { host: string; port: number }): CodeqSettings {
+  if (settings === codeqDefaults) return settings;
   const stream = (given: StreamAddress | undefined, usual: number): StreamAddress | undefined => {
     if (given !== undefined) return given === closed ? undefined : given;
     return port === 0 ? undefined : { host, port: usual, required: false };

@@ -1,7 +1,8 @@
 import type { AddressInfo } from "node:net";
-import type { SharedParts } from "../group.js";
+import type { Group, SharedParts } from "../group.js";
 import type { Log } from "../log.js";
 import { serverVersion } from "../version.js";
+import type { Listening } from "./listen.js";
 import { saferNode } from "./node-version.js";
 import type { ServerOptions } from "./options.js";
 
@@ -25,12 +26,20 @@ export function announceStart(options: ServerOptions, log: Log): void {
     log.warn("responses do not wait for the disk; a power failure loses the last writes", { flag: "--durable=false" });
 }
 
-/** `open`: no credential exists. */
-export function announceReady(address: AddressInfo, open: boolean, options: ServerOptions, log: Log): void {
-  if (open) warnUnauthenticated(options, log);
+/** Logs the ready line, which lists every port that the server listens on. */
+export function announceReady({ address, streamAddresses }: Listening, { guard, shards, options, log }: Group): void {
+  // A node that still waits for its copy of the state does not know the keys yet.
+  if (guard.directory.open && !shards[0].membership?.receivesCopy)
+    warnUnauthenticated([address, ...streamAddresses.values()], options, log);
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)
     log.warn("the admin password is easy to guess", { hint: `use ${passwordLengthMin} characters or more` });
-  log.info("corvo server ready", { bind: `${hostOf(address)}:${address.port}`, url: urlOf(address, options) });
+  const peers = shards.flatMap(({ membership }) => membership?.listensOn ?? []);
+  log.info("corvo server ready", {
+    bind: hostAndPort(address),
+    url: urlOf(address, options),
+    ...(peers.length > 0 && { peer_ports: peers.join(",") }),
+    ...Object.fromEntries([...streamAddresses].map(([name, one]) => [name, hostAndPort(one)])),
+  });
 }
 
 export function warnIfShardsAreIdle({ shards, namespaces, membership, log }: SharedParts): void {
@@ -43,23 +52,30 @@ export function warnIfShardsAreIdle({ shards, namespaces, membership, log }: Sha
 
 /** How programs on this machine reach the server. */
 export function urlOf(address: AddressInfo, { tls }: Pick<ServerOptions, "tls">): string {
-  const everywhere = address.address === "::" || address.address === "0.0.0.0";
-  return `${tls === undefined ? "http" : "https"}://${everywhere ? "localhost" : hostOf(address)}:${address.port}`;
+  return `${tls === undefined ? "http" : "https"}://${isEverywhere(address) ? "localhost" : hostOf(address)}:${address.port}`;
 }
 
 function hostOf({ address, family }: AddressInfo): string {
   return family === "IPv6" ? `[${address}]` : address;
 }
 
-function warnUnauthenticated({ host, insecureOpen }: ServerOptions, log: Log): void {
+function hostAndPort(address: AddressInfo): string {
+  return `${hostOf(address)}:${address.port}`;
+}
+
+function isEverywhere({ address }: AddressInfo): boolean {
+  return address === "::" || address === "0.0.0.0";
+}
+
+function warnUnauthenticated(addresses: readonly AddressInfo[], { insecureOpen }: ServerOptions, log: Log): void {
   const hint = "corvo keys create admin --role admin; from then on every call needs the key";
   if (!insecureOpen)
     return log.warn("no key and no admin password: only programs on this machine have access, as admin", { hint });
-  const everywhere = host === "" || host === "0.0.0.0" || host === "::";
+  const hosts = new Set(addresses.map(({ address }) => address));
   const line = "*".repeat(72);
   log.warn(line);
   log.warn("THE SERVER IS OPEN: every client that can reach it is admin", {
-    reachable_from: everywhere ? "every address of this machine" : host,
+    reachable_from: addresses.some(isEverywhere) ? "every address of this machine" : [...hosts].join(","),
     hint,
   });
   log.warn(line);

@@ -26,7 +26,7 @@ import { denied } from "../auth/permissions.js";
 import type { Principal } from "../auth/principal.js";
 import { Forwarding } from "../cluster/forward.js";
 import { ForwardRules } from "../cluster/forward-rules.js";
-import { openStreamPorts } from "../codeq/streams/ports.js";
+import { openStreamPorts, streamPortPaths } from "../codeq/streams/ports.js";
 import { Dashboard } from "../dashboard.js";
 import { documents } from "../documents.js";
 import type { Group, Groups } from "../group.js";
@@ -48,6 +48,8 @@ const expiryIntervalMs = 1000;
 
 export interface Listening extends Closable {
   readonly address: AddressInfo;
+  /** The addresses of the ports for codeQ's streams, by their name in the log. */
+  readonly streamAddresses: ReadonlyMap<string, AddressInfo>;
   /** Logs and counts an exception of a connection. */
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
@@ -108,12 +110,15 @@ export async function listen(
   const listener = new Listener(serving);
   placement?.accept(listener);
   const address = listener.attach(main);
-  for (const other of streamPorts) listener.attachOther(other);
+  const streamAddresses = new Map<string, AddressInfo>();
+  for (const [name, other] of streamPorts)
+    streamAddresses.set(name, listener.attachOther(other, streamPortPaths(health.routes)));
   restart.release = () => listener.release();
   const stopExpiry = endForbiddenCalls(group, [listener, rest]);
   health.set(true);
   return {
     address,
+    streamAddresses,
     connectionFailed: requests.connectionFailed,
     async close() {
       state.accepting = false;

@@ -74,6 +74,8 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   keptBytes = 0;
   /** Only with TLS, and until a caller is known. */
   smallRecords: SmallRecords | undefined;
+  /** The only paths that the port of this connection serves. Undefined: it serves all paths. */
+  allowedPaths: ReadonlySet<string> | undefined;
   readonly #whenKnown: (() => void)[] = [];
   #whenClosed: Set<() => void> | undefined;
   readonly #emit: EventEmitter["emit"];

@@ -61,6 +61,7 @@ export class BufferedLane implements BufferedHost {
   }
 
   serve(head: Head, body: Uint8Array, connection: BufferedConnection): boolean {
+    if (connection.guard.allowedPaths !== undefined) return false; // the router checks the path
     const { verb, url, headers } = head;
     const { placement } = this.context;
     if (

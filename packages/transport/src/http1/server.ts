@@ -201,6 +201,7 @@ export class Http1Server {
       peer: guard.peer,
       http2: false,
       forwarded: false,
+      allowedPaths: guard.allowedPaths,
       isGone: () => req.socket.destroyed,
       fail: (cause) => guard.fail(cause, "request"),
       addHeader: (name, value) => void res.setHeader(name, value),

@@ -1,24 +1,31 @@
-import type { Port } from "@corvo/transport";
+// Clients of codeQ expect its two gRPC streams on ports of their own. These ports may be reachable from other networks than
+// the port of `--bind`, so they serve nothing but the streams and health checks.
+import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
+import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
+import { methodPath, type Port, type Route } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { openPort } from "../../startup/open-port.js";
 import type { StreamAddress } from "../settings.js";
 
+/** Returns the paths that the stream ports serve. `health`: the routes of gRPC's health service. */
+export function streamPortPaths(health: readonly Route[]): Set<string> {
+  const methods = [WorkerStream.method.stream, ProducerStream.method.stream, ...health.map(({ method }) => method)];
+  return new Set([...methods.map(methodPath), "/healthz", "/livez", "/readyz"]);
+}
+
 /**
- * Opens the ports on which clients of codeQ expect the streams. They serve the same as `main`, the port of `--bind`, and
- * share its limits. If another program has one, it is left out, unless the settings name it.
+ * Opens the stream ports, which share the connection limit of `main`. Returns them by their name in the log. A default port
+ * that another process uses is skipped, but one that the settings name is an error.
  */
-export async function openStreamPorts(group: Group, main: Port): Promise<Port[]> {
+export async function openStreamPorts(group: Group, main: Port): Promise<Map<string, Port>> {
   const { workerStream, producerStream } = group.options.codeq;
-  const ports: Port[] = [];
-  for (const address of [workerStream, producerStream]) {
+  const ports = new Map<string, Port>();
+  for (const [name, address] of Object.entries({ worker_stream: workerStream, producer_stream: producerStream })) {
     if (address === undefined) continue;
     const port = await openIfFree(address, group, main);
-    if (port === undefined) {
+    if (port === undefined)
       group.log.info("port in use; codeQ's clients can use that of --bind", { port: address.port });
-      continue;
-    }
-    group.log.debug("port for codeQ's streams is open", { port: port.address.port });
-    ports.push(port);
+    else ports.set(name, port);
   }
   return ports;
 }
