@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
+import { serve } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const auth = new AuthServer();
 const { call, newKey } = auth;
@@ -60,4 +62,25 @@ it("the scopes of a namespace have a limit together", async () => {
   for (let i = 0; i < 125; i++) expect((await add("wide")).status).toBe(200);
   expect((await add("wide")).json).toMatchObject({ reason: "QUOTA_EXCEEDED", field: "queue_scope" });
   expect((await add("other")).status).toBe(200);
+});
+
+const jobs = (count: number) => ({ jobs: Array.from({ length: count }, () => ({ queue: "many" })) });
+
+it("a key has no rate limit unless one is configured for that kind of call", async () => {
+  const key = as(await newKey({ name: "free", role: "operator", namespace: "free" }));
+  const add = async () => (await call("POST", "/enqueue/batch", jobs(2001), key)).status;
+  expect([await add(), await add()]).toEqual([201, 201]);
+  expect((await call("PUT", "/namespaces/free/rate-limit", { read_rps: 1 }, admin)).status).toBe(200);
+  expect([await add(), await add()]).toEqual([201, 201]);
+});
+
+it("a request above the burst is admitted, and delays later ones until it is paid for", async () => {
+  const server = await serve({ ...withoutSearch, "rate-limit-write-rps": "1", "rate-limit-write-burst": "10" });
+  const add = async (count: number) => (await server.rest.post("enqueue/batch", jobs(count))).status;
+  expect([await add(1), await add(1000), await add(1)]).toEqual([201, 201, 429]);
+  await server.advance(991_000); // longer than the limiter remembers a client with a full bucket
+  expect(await add(1)).toBe(429);
+  await server.advance(1000);
+  expect([await add(1), await add(1)]).toEqual([201, 429]);
+  await server.stop();
 });

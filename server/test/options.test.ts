@@ -98,7 +98,7 @@ describe("settings", () => {
       webhookAllowPrivate: false,
       webhookTimeoutMs: 10_000,
       tls: undefined,
-      rateLimits: { enabled: true, everybody: false, readRps: 2000, readBurst: 4000, writeRps: 1000, writeBurst: 2000 },
+      rateLimits: { enabled: false, readRps: 2000, readBurst: 4000, writeRps: 1000, writeBurst: 2000 },
       logLevel: "info",
       logFormat: "text",
       codeq: codeqDefaults,

@@ -9,13 +9,13 @@ import { type Limits, RateLimiter } from "./token-buckets.js";
 
 export interface CallLimitOptions {
   clock: Clock;
-  /** `everybody`: also callers without a credential, by their network. */
-  limits: Limits & { enabled: boolean; everybody: boolean };
+  /** The server's limits. Unless they are enabled, they only supply the values that a namespace's own limits leave out. */
+  limits: Limits & { enabled: boolean };
   /** Proxies whose X-Forwarded-For is accepted. Undefined: none. */
   trustedProxies?: BlockList;
 }
 
-/** The rate limit of each credential. A namespace may have limits of its own. */
+/** The rate limit of each credential. There is none unless the server's flags or the credential's namespace set one. */
 export class CallLimits {
   private readonly limiter = new RateLimiter(() => this.options.clock.monotonicMs());
 
@@ -24,24 +24,25 @@ export class CallLimits {
     private readonly options: CallLimitOptions,
   ) {}
 
-  /** Counts a call. Undefined: it is allowed. */
+  /** Counts a call. Undefined: it is allowed. `isDenied`: the call writes a log line, so it is limited even if limits are off. */
   spend(
     { identity, overAll }: Principal,
     { action }: HttpAccess,
     cost: number,
     header: (name: string) => string | undefined,
     peer: string,
+    isDenied = false,
   ): RpcError | undefined {
     const { limits, trustedProxies } = this.options;
-    if (!limits.enabled) return undefined;
     const kind = action === "read" ? "read" : "write";
     if (identity.credential === "none") {
-      if (!limits.everybody) return undefined;
+      if (!limits.enabled) return undefined;
       const client = clientNetwork(clientAddress(header, peer, trustedProxies));
       return this.limiter.spend(`peer ${client}`, kind, cost, limits);
     }
     // Operators set the limits of namespaces, and must not lock out the admins who can undo that.
     const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
+    if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
     return this.limiter.spend(
       `${identity.credential} ${identity.keyHash}`,
       kind,
@@ -49,4 +50,8 @@ export class CallLimits {
       own === undefined ? limits : { ...limits, ...own },
     );
   }
+}
+
+function setsLimit(own: Partial<Limits> | undefined, kind: "read" | "write"): boolean {
+  return (kind === "read" ? (own?.readRps ?? own?.readBurst) : (own?.writeRps ?? own?.writeBurst)) !== undefined;
 }

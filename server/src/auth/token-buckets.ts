@@ -12,16 +12,21 @@ export interface Limits {
 export class Bucket {
   private tokens = Number.POSITIVE_INFINITY;
   private sinceMs = 0;
+  /** When the bucket will be full again. */
+  fullAtMs = 0;
 
-  /** Takes tokens. Returns 0, or the time until they are available in ms (Infinity: never). */
+  /**
+   * Takes tokens. Returns 0, or the time in ms until they are available. The bucket never holds more than `burst`, so a
+   * larger cost needs only one token. The rest becomes a debt, which delays the following calls.
+   */
   take(cost: number, rps: number, burst: number, nowMs: number): number {
     this.tokens = Math.min(burst, this.tokens + ((nowMs - this.sinceMs) * rps) / 1000);
     this.sinceMs = nowMs;
-    if (this.tokens >= cost) {
-      this.tokens -= cost;
-      return 0;
-    }
-    return cost > burst ? Number.POSITIVE_INFINITY : ((cost - this.tokens) / rps) * 1000;
+    const needed = cost > burst ? 1 : cost;
+    if (this.tokens < needed) return ((needed - this.tokens) / rps) * 1000;
+    this.tokens -= cost;
+    this.fullAtMs = nowMs + ((burst - this.tokens) / rps) * 1000;
+    return 0;
   }
 }
 
@@ -29,11 +34,10 @@ export class Bucket {
 class Client {
   readonly read = new Bucket();
   readonly write = new Bucket();
-  usedMs = 0;
 }
 
-/** Idle clients are removed after this time. Their buckets are full long before. */
-const idleMs = 10 * 60_000;
+/** How often the clients whose buckets are full are forgotten. */
+const sweepIntervalMs = 10 * 60_000;
 /** Above this, the client that came first is removed. If it still calls, it begins with full buckets. */
 const clientsMax = 100_000;
 
@@ -47,13 +51,12 @@ export class RateLimiter {
   /** Undefined: the call is allowed. */
   spend(client: string, kind: "read" | "write", cost: number, limits: Limits): RpcError | undefined {
     const nowMs = this.nowMs();
-    if (nowMs - this.sweptMs > idleMs) this.sweep(nowMs);
+    if (nowMs - this.sweptMs > sweepIntervalMs) this.sweep(nowMs);
     let one = this.clients.get(client);
     if (one === undefined) {
       if (this.clients.size >= clientsMax) this.clients.delete(this.clients.keys().next().value!);
       this.clients.set(client, (one = new Client()));
     }
-    one.usedMs = nowMs;
     const waitMs =
       kind === "read"
         ? one.read.take(cost, limits.readRps, limits.readBurst, nowMs)
@@ -63,7 +66,8 @@ export class RateLimiter {
 
   private sweep(nowMs: number): void {
     this.sweptMs = nowMs;
-    for (const [key, client] of this.clients) if (nowMs - client.usedMs > idleMs) this.clients.delete(key);
+    for (const [key, { read, write }] of this.clients)
+      if (nowMs >= Math.max(read.fullAtMs, write.fullAtMs)) this.clients.delete(key);
   }
 }
 

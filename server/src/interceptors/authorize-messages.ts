@@ -1,5 +1,6 @@
 import type { DescField } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { limits as requestLimits } from "@corvo/protocol";
 import {
   type Access,
   accessOf,
@@ -61,15 +62,19 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
   };
 }
 
-/** A batch costs as much as the calls that it replaces. */
+/**
+ * A batch costs as much as the calls that it replaces. The request is not validated yet, so its cost is capped: a fetch
+ * with an absurd count must not block its key for days.
+ */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
   const count = countOf(cost);
   return {
     kind: "unary",
     handle(call, request) {
       const principal = principalOf(call);
+      const items = Math.min(Math.max(1, count(request) ?? 1), requestLimits.itemsMax);
       const limited = principal?.hasRateLimit
-        ? limits.spend(principal, access, Math.max(1, count(request) ?? 1), (name) => call.header(name), call.peer)
+        ? limits.spend(principal, access, items, (name) => call.header(name), call.peer)
         : undefined;
       if (limited !== undefined) throw limited;
       return inner.handle(call, request);

@@ -211,7 +211,7 @@ export class Guard {
 
   /** A denied call is logged, so it counts whatever its method is. */
   private deny(principal: Principal, refusal: RpcError, { header, peer, access, call }: Attempt): RpcError {
-    const limited = this.limits.spend(principal, access, 1, header, peer);
+    const limited = this.limits.spend(principal, access, 1, header, peer, true);
     if (limited !== undefined) return limited;
     this.noteDenied(principal, call === undefined ? access.resource : methodPath(call.method), refusal.message);
     return refusal;

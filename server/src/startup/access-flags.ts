@@ -32,8 +32,9 @@ export const accessFlags: readonly ServerFlag[] = [
   {
     name: "rate-limit-enabled",
     kind: "bool",
-    default: "true",
-    description: "limit requests per key; without keys, only if one of these flags is set",
+    default: "false",
+    description:
+      "limit the requests of each key, or of each address while there are no keys; implied by the other --rate-limit flags",
   },
   {
     name: "rate-limit-read-rps",

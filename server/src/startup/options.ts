@@ -73,8 +73,6 @@ export interface ServerOptions {
   trustedProxies: BlockList | undefined;
   rateLimits: {
     enabled: boolean;
-    /** True: a flag was given, so callers without a credential are limited too. */
-    everybody: boolean;
     readRps: number;
     readBurst: number;
     writeRps: number;
@@ -176,8 +174,9 @@ export function resolveServerOptions(
     corsOrigins: readOrigins(values["cors-origins"]),
     trustedProxies: values["trusted-proxies"].trim() === "" ? undefined : readNetworks(values["trusted-proxies"]),
     rateLimits: {
-      enabled: values["rate-limit-enabled"] === "true",
-      everybody: [...named].some((name) => name.startsWith("rate-limit-")),
+      enabled: named.has("rate-limit-enabled")
+        ? values["rate-limit-enabled"] === "true"
+        : [...named].some((name) => name.startsWith("rate-limit-")),
       readRps: positive("rate-limit-read-rps", 2000),
       readBurst: positive("rate-limit-read-burst", 4000),
       writeRps: positive("rate-limit-write-rps", 1000),

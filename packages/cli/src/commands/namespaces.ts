@@ -130,7 +130,9 @@ const limitNamespace: CommandSpec = {
     { flags: "--write-burst <n>", description: "burst of writes" },
     { flags: "--clear", description: "use the server's limits again" },
   ],
-  notes: ["Limits that are not given are the server's."],
+  notes: [
+    "Limits that you do not set are the server's, which are off by default. If you set only a rate or only a burst, the other is that of the server's flags.",
+  ],
   async run(session, [name], flags) {
     const path = `/api/v1/namespaces/${segment(name)}/rate-limit`;
     const given = (["readRps", "readBurst", "writeRps", "writeBurst"] as const).flatMap((flag) => {
