@@ -63,6 +63,7 @@ describe("settings", () => {
       entryCommandsMax: Number.POSITIVE_INFINITY,
       memoryBytesMax: Math.floor(totalmem() / 2),
       payloadBytesMax: 262_144,
+      strictRequests: false,
       retentionMs: 168 * 3_600_000,
       retentionIntervalMs: 3_600_000,
       streamsOpenMax: 4096,

@@ -27,6 +27,8 @@ export interface ClientOptions {
   log?: (line: string) => void;
   /** Called for each response that a node gave from its own state, without a leader. */
   onStale?: (server: string) => void;
+  /** Called with the header `Corvo-Warning`: the server has accepted a request, but some part of it has no effect. */
+  onWarning?: (warning: string) => void;
 }
 
 export interface CallOptions {
@@ -281,6 +283,8 @@ export class Client {
         (response) => {
           clearTimeout(timer);
           if (response.headers["corvo-stale"] === "true") this.options.onStale?.(this.server);
+          const warning = response.headers["corvo-warning"];
+          if (warning !== undefined) this.options.onWarning?.(String(warning));
           resolve(response);
         },
       );

@@ -47,14 +47,13 @@ test("what cannot be meant is refused before anything is asked or sent", async (
 });
 
 test("words that the server passes over are told", async () => {
-  expect((await corvo("search --sort age --order up --tag acme")).err).toBe(
-    [
-      'note: --tag "acme" is not key=value and is left out',
-      'note: --sort "age" is not known and does nothing; known are created_at, priority, started_at, completed_at, attempt',
-      'note: --order "up" is not known and does nothing; known are asc, desc',
-      "",
-    ].join("\n"),
+  server.onCall("POST /api/v1/jobs/search", (_, response) => {
+    response.writeHead(200, { "Corvo-Warning": 'unknown value "age" in "sort"' }).end('{"jobs":[],"total":0}');
+  });
+  expect((await corvo("search --sort age --tag acme -o json")).err).toBe(
+    ['note: --tag "acme" is not key=value and is left out', 'warning: unknown value "age" in "sort"', ""].join("\n"),
   );
+  server.reset();
   expect((await corvo("list --fields id,stat")).err).toBe("note: none of these has a field stat\n");
 });
 

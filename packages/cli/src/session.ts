@@ -100,6 +100,7 @@ export class Session {
       },
       validateOnly: this.dryRun,
       timeoutMs,
+      onWarning: (warning) => this.note(`warning: ${warning}`),
       onStale: (server) => this.warnStale(`stale read: ${server} reaches no leader, so its answer may be out of date`),
       log:
         this.flags.verbose || this.flags.logLevel === "debug"

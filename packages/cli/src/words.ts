@@ -14,7 +14,6 @@ export const jobStates = [
 ] as const;
 export const priorities = ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"] as const;
 export const backoffs = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"] as const;
-export const searchSorts = ["created_at", "priority", "started_at", "completed_at", "attempt"] as const;
 export const bulkActions = [
   "retry",
   "delete",

@@ -56,6 +56,12 @@ export class Metrics {
   /** By HTTP method, then by route. */
   private readonly series = new Map<string, Map<string, RouteSeries>>();
   readonly node: NodeMetrics;
+  readonly unknownInput = new Counter({
+    name: "corvo_http_unknown_input_total",
+    help: "REST requests with unknown fields, query parameters or values. The header Corvo-Warning of the response names them.",
+    labelNames: ["method", "route"],
+    registers: [this.registry],
+  });
   /** Calls that the leader answered for this node, or did not. */
   readonly forwarded = new Counter({
     name: "corvo_forwarded_calls_total",

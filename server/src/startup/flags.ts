@@ -118,6 +118,13 @@ export const serverFlags: readonly ServerFlag[] = [
     max: 12 * mib,
     description: "maximum payload in bytes; 0: only the message limit of 16 MiB applies",
   },
+  {
+    name: "strict-requests",
+    kind: "bool",
+    default: "false",
+    description:
+      "reject REST requests with unknown fields or values, as corvo dev does; false: ignore them, and list them in the header Corvo-Warning",
+  },
   { name: "retention", kind: "duration", default: "168h", min: 1000, description: "how long finished jobs are kept" },
   {
     name: "retention-interval",

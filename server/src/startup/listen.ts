@@ -44,6 +44,8 @@ import type { Restart } from "./restart.js";
 
 /** Newer clients of Corvo send several jobs to the route for one. */
 const enqueueLists = [{ template: "/api/v1/enqueue", member: "jobs", by: "/api/v1/enqueue/batch" }];
+/** Their heartbeats name the worker, which the server already knows from the lease. */
+const redundantFields = [{ template: "/api/v1/heartbeat", field: "worker_id" }];
 const expiryIntervalMs = 1000;
 
 export interface Listening extends Closable {
@@ -168,7 +170,9 @@ function restHandler(groups: Groups, routes: readonly Route[], shared: Shared): 
     ...shared,
     routes,
     lists: enqueueLists,
+    redundant: redundantFields,
     scanJson: scanJsonValue,
+    strict: options.strictRequests,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
     rawBodyBytesMax: options.payloadBytesMax || undefined, // the body is the payload
     seen: (principal) => groups[namespaces.shardOfCaller(principal)].replica.engine.appliedIndex,

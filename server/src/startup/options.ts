@@ -45,6 +45,8 @@ export interface ServerOptions {
   entryCommandsMax: number;
   memoryBytesMax: number;
   payloadBytesMax: number;
+  /** True: REST rejects unknown fields and values instead of warning about them. */
+  strictRequests: boolean;
   retentionMs: number;
   retentionIntervalMs: number;
   streamsOpenMax: number;
@@ -151,6 +153,7 @@ export function resolveServerOptions(
     entryCommandsMax: values["apply-multi-mode"] === "individual" ? 1 : Number.POSITIVE_INFINITY,
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
+    strictRequests: values["strict-requests"] === "true",
     retentionMs: int("retention"),
     retentionIntervalMs: int("retention-interval"),
     streamsOpenMax: int("stream-max-open"),

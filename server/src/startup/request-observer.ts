@@ -35,6 +35,7 @@ export class RequestObserver {
         const { verb, path } = (protocol === "rest" ? this.restPlaces : this.rpcPlaces).get(route) ?? unknownPlace;
         metrics.requestEnded(verb, path, status, ms);
       },
+      unknownInput: (method, route) => metrics.unknownInput.inc({ method, route }),
       abuse: (why, peer) => {
         metrics.abused(why);
         log.warn("connection closed because of abuse", { why, peer });

@@ -1631,11 +1631,11 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\v\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd2\v\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
-	"\x05state\x18\x02 \x03(\tR\x05state\x12\x1a\n" +
-	"\bpriority\x18\x03 \x01(\tR\bpriority\x124\n" +
+	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
+	"\bpriority\x18\x03 \x01(\tB)\x8a\xb5\x18%\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x124\n" +
 	"\x04tags\x18\x04 \x03(\v2 .corvo.v1.SearchFilter.TagsEntryR\x04tags\x12)\n" +
 	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
 	"\n" +
@@ -1673,11 +1673,11 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
 	"\f_attempt_minB\x0e\n" +
-	"\f_attempt_max\"\xba\f\n" +
+	"\f_attempt_max\"\xb2\r\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
-	"\x05state\x18\x02 \x03(\tR\x05state\x12\x1a\n" +
-	"\bpriority\x18\x03 \x01(\tR\bpriority\x129\n" +
+	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
+	"\bpriority\x18\x03 \x01(\tB)\x8a\xb5\x18%\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x129\n" +
 	"\x04tags\x18\x04 \x03(\v2%.corvo.v1.SearchJobsRequest.TagsEntryR\x04tags\x12)\n" +
 	"\x10payload_contains\x18\x05 \x01(\tR\x0fpayloadContains\x12&\n" +
 	"\n" +
@@ -1710,9 +1710,9 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\verror_group\x18d \x01(\tR\n" +
 	"errorGroup\x12)\n" +
 	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x14\n" +
-	"\x05agent\x18f \x01(\bR\x05agent\x12\x12\n" +
-	"\x04sort\x182 \x01(\tR\x04sort\x12\x14\n" +
-	"\x05order\x183 \x01(\tR\x05order\x12\x14\n" +
+	"\x05agent\x18f \x01(\bR\x05agent\x12N\n" +
+	"\x04sort\x182 \x01(\tB:\x8a\xb5\x186\xb2\x023created_at priority started_at completed_at attemptR\x04sort\x12%\n" +
+	"\x05order\x183 \x01(\tB\x0f\x8a\xb5\x18\v\xb2\x02\basc descR\x05order\x12\x14\n" +
 	"\x05limit\x184 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x185 \x01(\tR\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x12\x11\n" +

@@ -38,6 +38,7 @@ export const dev: CommandSpec = {
     const folder = kept ?? (await session.io.temporaryFolder("corvo-dev-"));
     const flags: Record<string, string> = {
       "log-level": session.flags.logLevel ?? "error",
+      "strict-requests": session.io.env.CORVO_STRICT_REQUESTS || "true",
       ...given,
       "data-dir": folder,
       bind,
@@ -108,7 +109,7 @@ function printHelp(session: Session): void {
       "  --virtual-clock    for tests: time stands still until POST /api/v1/dev/clock moves it",
       '  -o json            print one line when it serves: {"url":"http://127.0.0.1:8080"}',
     ].join("\n"),
-    "It listens on 127.0.0.1:8080 and keeps its data in a temporary folder that is removed when it ends; with --data-dir it is kept. It takes all\nflags of corvo server and logs errors alone unless --log-level says otherwise.",
+    "It listens on 127.0.0.1:8080 and keeps its data in a temporary folder that is removed when it ends; with --data-dir it is kept. It takes all\nflags of corvo server and logs errors alone unless --log-level says otherwise.\nIt rejects REST requests with unknown fields or values, unless you pass --strict-requests=false.",
   ];
   session.line(lines.join("\n\n"));
 }

@@ -7,7 +7,7 @@ import { rememberJob } from "../last-job.js";
 import { policyFlags, putSchedule, scheduleFlags } from "../schedule.js";
 import type { Session } from "../session.js";
 import { durationFlagMs, timeFlag } from "../time.js";
-import { backoffs, knownWord, priorities } from "../words.js";
+import { backoffs, knownWord } from "../words.js";
 import { waitForEnd } from "./wait.js";
 
 const payloadExample = `{"to": "ada@example.com"}`;
@@ -157,8 +157,6 @@ export async function enqueueBody(
 ): Promise<string> {
   const { io } = session;
   const priority = text(flags, "priority");
-  if (priority && priority !== "low" && !(priorities as readonly string[]).includes(priority))
-    session.note(`note: priority "${priority}" means normal; valid are critical, high, normal, and 3 to 9`);
   const checkpoint = text(flags, "checkpoint");
   return encodeObject({
     queue,

@@ -6,7 +6,7 @@ import { limitFlag, type PagedListing, printPages, textMember } from "../pages.j
 import { Session } from "../session.js";
 import { noteIfSharded } from "../shards.js";
 import type { Column } from "../table.js";
-import { attempts, searchSorts } from "../words.js";
+import { attempts } from "../words.js";
 import { bulk } from "./bulk.js";
 import { errorGroup, errors } from "./errors.js";
 import { operationGroup, operations } from "./tasks.js";
@@ -50,24 +50,12 @@ export function searchPages<Row>(
 function found(session: Session, flags: Flags): PagedListing<Found> {
   for (const pair of list(flags, "tag"))
     if (!/^[^=]+=/.test(pair)) session.note(`note: --tag "${pair}" is not key=value and is left out`);
-  const sort = known(session, "--sort", text(flags, "sort"), searchSorts);
-  const order = known(session, "--order", text(flags, "order"), ["asc", "desc"]);
+  const sort = text(flags, "sort") || undefined;
+  const order = text(flags, "order") || undefined;
   return {
     ...jobTable(session),
     ...searchPages<Found>(session, { ...filterOf(flags, session.io.nowMs()), sort, order }),
   };
-}
-
-/** Corvo v0.3 ignores unknown words, so scripts may contain one: it is reported and passed on. */
-function known(
-  session: Session,
-  flag: string,
-  given: string | undefined,
-  words: readonly string[],
-): string | undefined {
-  if (given && !words.includes(given))
-    session.note(`note: ${flag} "${given}" is not known and does nothing; known are ${words.join(", ")}`);
-  return given || undefined;
 }
 
 const search: CommandSpec = {

@@ -4,7 +4,7 @@ import type { Seeder } from "./seeder.js";
 type Step = (seeder: Seeder, count: number) => Promise<readonly string[]>;
 
 const queues = ["emails.send", "reports.generate", "agents.research"];
-const priorities = ["normal", "normal", "high", "low", "critical"];
+const priorities = ["normal", "normal", "high", "normal", "critical"];
 const usage = (i: number) => ({
   input_tokens: 400 + 37 * i,
   output_tokens: 90 + 11 * i,

@@ -22,6 +22,8 @@ export interface Observer {
   connection?(change: 1 | -1, http: "1.1" | "2"): void;
   /** A call has ended. `code`: `ok` or the error's. `status`: the HTTP status. */
   call?(route: Route, protocol: Call["protocol"], code: RpcCode | "ok", status: number, durationMs: number): void;
+  /** A REST request had unknown fields or values. `route`: the template of its path. */
+  unknownInput?(verb: string, route: string): void;
   /** A stream was opened (1) or has ended (-1). */
   stream?(route: Route, change: 1 | -1): void;
   /** Messages of a stream were received or sent. */

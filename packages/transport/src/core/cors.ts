@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 
 const exposed =
-  "Corvo-Log-Index, Corvo-Stale, X-Request-Id, Retry-After, Server-Timing, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin";
+  "Corvo-Log-Index, Corvo-Stale, Corvo-Warning, X-Request-Id, Retry-After, Server-Timing, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin";
 const accepted = [
   ...[
     "Content-Type",

@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { limits, parseDuration } from "@corvo/protocol";
 import { BodyError } from "./errors.js";
 import { JsonReader } from "./json-reader.js";
 import { type FieldPlan, Kind } from "./plan.js";
@@ -225,6 +226,16 @@ export abstract class JsonValues extends JsonReader {
     if (value === 0 && !zero) return;
     this.out.tag(tag);
     this.out.signed(value);
+  }
+
+  /** Reads a duration like `1h30m`, and writes it in milliseconds. */
+  protected duration(tag: number): void {
+    const what = "must be a duration from 0s to 8784h, for example 30s, 5m or 1h30m";
+    if (this.buf[this.pos] !== 0x22) this.mistyped(what);
+    const ms = parseDuration(this.plainString());
+    if (!(ms >= 0 && ms <= limits.delayMsMax)) this.wrong(what);
+    this.out.tag(tag);
+    this.out.varint(ms);
   }
 
   protected time(tag: number): void {

@@ -2,6 +2,7 @@ import { limits } from "@corvo/protocol";
 import { JsonValues } from "./decode-values.js";
 import { BodyError } from "./errors.js";
 import { fold, foldName, hashFolded, isFolded } from "./field-names.js";
+import { IgnoredInput, quotedAscii } from "./ignored-input.js";
 import type { FieldPlan, MessagePlan } from "./plan.js";
 import { Kind } from "./plan.js";
 
@@ -9,7 +10,7 @@ const empty = new Uint8Array(0);
 
 /**
  * Converts JSON directly to a protobuf message, without objects or `JSON.parse`. Names match without regard to case and
- * underscores; unknown ones are skipped. If a name occurs twice, the last value counts. Bytes after the first value are
+ * underscores; unknown ones are skipped and noted in `ignored`. If a name occurs twice, the last value counts. Bytes after the first value are
  * ignored. One instance serves all requests in turn; `take` returns the result.
  */
 export class JsonToProto extends JsonValues {
@@ -22,9 +23,12 @@ export class JsonToProto extends JsonValues {
   private itemsLeft = 0;
   /** For a list that represents a map: the member of its objects that is the key. */
   private listKey: Uint8Array = empty;
+  /** The unknown fields and values of the current request. Undefined: it has none. */
+  ignored: IgnoredInput | undefined;
 
   /** Starts a message. */
   begin(): void {
+    this.ignored = undefined;
     this.out.pos = 0;
     this.seenTop = 0;
     this.depth = 0;
@@ -97,6 +101,15 @@ export class JsonToProto extends JsonValues {
     this.depth--;
   }
 
+  /** Notes a query parameter that has no effect. */
+  ignoreParameter(name: string): void {
+    this.ignore(() => ({ field: name.slice(0, 80), text: `unknown query parameter ${quotedAscii(name)}` }));
+  }
+
+  private ignore(describe: Parameters<IgnoredInput["add"]>[0]): void {
+    (this.ignored ??= new IgnoredInput()).add(describe);
+  }
+
   /** Adds a string field as bytes, for a raw body. */
   bytes(field: FieldPlan, bytes: Uint8Array): void {
     this.out.tag(field.tag);
@@ -139,8 +152,7 @@ export class JsonToProto extends JsonValues {
   protected member(plan: MessagePlan, knownOnly = false): FieldPlan | undefined {
     const start = this.pos;
     const field = this.key(plan);
-    if (field === undefined && knownOnly && !isFolded(this.listKey, this.buf, start + 1, this.pos - 1))
-      this.unknown(start);
+    if (field === undefined) this.unknown(plan, start, knownOnly);
     this.colon();
     return field;
   }
@@ -205,11 +217,40 @@ export class JsonToProto extends JsonValues {
     return this.named(plan, this.plainString());
   }
 
-  /** Rejects an unknown member. `start`: position of its name. */
-  private unknown(start: number): never {
+  /** Notes an unknown field, or rejects it if the message is `knownOnly`. `start`: position of its name. */
+  private unknown(plan: MessagePlan, start: number, knownOnly: boolean): void {
+    const isNamed = (folded: Uint8Array): boolean => isFolded(folded, this.buf, start + 1, this.pos - 1);
+    // A body may repeat the key of its list item, and fields that the URL's path has set.
+    if ((this.listKey !== empty && isNamed(this.listKey)) || plan.redundant.some(isNamed)) return;
     this.trail[this.depth++] = -1 - start;
-    const { message, more } = this.fault("is not known");
-    throw new BodyError(message, undefined, { field: more.field, reason: "INVALID_VALUE" });
+    if (knownOnly) {
+      const { message, more } = this.fault("is not known");
+      throw new BodyError(message, undefined, { field: more.field, reason: "INVALID_VALUE" });
+    }
+    this.ignore(() => {
+      const field = this.path();
+      return { field, text: `unknown field ${quotedAscii(field)}` };
+    });
+    this.depth--;
+  }
+
+  /** Reads a string, and notes it if it is none of the words. */
+  private knownWord(words: readonly Uint8Array[], tag: number, zero: boolean): void {
+    const start = this.pos;
+    this.string(tag, zero);
+    const length = this.pos - start - 2;
+    for (const word of words) if (word.length === length && hasBytes(this.buf, start + 1, word)) return;
+    if (length > 0) this.unknownWord(words, start);
+  }
+
+  private unknownWord(words: readonly Uint8Array[], start: number): void {
+    this.pos = start;
+    const value = this.plainString();
+    if (words.some((word) => String(word) === value)) return; // it was written with escapes
+    this.ignore(() => {
+      const field = this.path();
+      return { field, text: `unknown value ${quotedAscii(value)} in ${quotedAscii(field)} (use ${words.join(", ")})` };
+    });
   }
 
   protected colon(): void {
@@ -340,6 +381,7 @@ export class JsonToProto extends JsonValues {
   private single(field: FieldPlan, tag: number, zero: boolean) {
     switch (field.kind) {
       case Kind.string:
+        if (field.knownWords !== undefined) return this.knownWord(field.knownWords, tag, zero);
         return field.freeText ? this.freeText(tag, zero) : this.string(tag, zero);
       case Kind.json:
         return this.json(field, tag);
@@ -362,6 +404,8 @@ export class JsonToProto extends JsonValues {
         return this.bool(tag, zero);
       case Kind.timestamp:
         return this.time(tag);
+      case Kind.duration:
+        return this.duration(tag);
       case Kind.float:
       case Kind.double:
         return this.float(field.kind, tag, zero);
@@ -374,3 +418,8 @@ export class JsonToProto extends JsonValues {
 }
 
 const textKinds = new Set<Kind>([Kind.string, Kind.bytes, Kind.timestamp]);
+
+function hasBytes(buf: Uint8Array, start: number, bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i++) if (buf[start + i] !== bytes[i]) return false;
+  return true;
+}

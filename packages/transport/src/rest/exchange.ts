@@ -21,8 +21,9 @@ import { LongProtoToJson } from "./encode-long.js";
 import { errorText, plainErrorText, restError } from "./errors.js";
 import type { RestContext } from "./handler.js";
 import { dryRunHeader, seenHeader, serverTiming } from "./headers.js";
+import { type IgnoredInput, warningHeader } from "./ignored-input.js";
 import { announcedBytes, BodyReceiver } from "./receive-body.js";
-import { longRequestMessage, requestMessage, shortBodyBytesMax } from "./request-message.js";
+import { longRequestMessage, type RequestHead, requestMessage, shortBodyBytesMax } from "./request-message.js";
 import type { RestRoute } from "./routes.js";
 
 /**
@@ -177,17 +178,24 @@ export class Exchange extends OpenCall implements Call {
       this.method = list.route.route.method;
     }
     const { route, values, query } = this;
-    const head = { route, values, query, idempotencyKey: this.header("idempotency-key") };
-    if (bytes.length <= shortBodyBytesMax) return this.handle(requestMessage(context, head, bytes));
+    const head: RequestHead = {
+      route,
+      values,
+      query,
+      idempotencyKey: this.header("idempotency-key"),
+      ignored: undefined,
+    };
+    if (bytes.length <= shortBodyBytesMax) return this.handle(requestMessage(context, head, bytes), head);
     // For the message, which is about as long as the body.
     if (this.memory?.set(bytes.length * 2) === false) throw outOfBudget();
     const converted = longRequestMessage(context, head, bytes, this.principal, () => !this.over);
     this.memory?.keepDuring(converted);
-    return converted.then((request) => request && this.handle(request));
+    return converted.then((request) => request && this.handle(request, head));
   }
 
-  private handle(request: Uint8Array): void | Promise<void> {
+  private handle(request: Uint8Array, { ignored }: RequestHead): void | Promise<void> {
     if (this.over) return;
+    if (ignored !== undefined) this.report(ignored);
     this.checkedRequest = request;
     const answer = this.route.handler.handle(this, request);
     if (!(answer instanceof Promise)) return this.answer(answer);
@@ -196,6 +204,15 @@ export class Exchange extends OpenCall implements Call {
       (bytes) => this.attempt(() => this.answer(bytes)),
       (e: unknown) => this.fail(e),
     );
+  }
+
+  /** Warns about unknown fields and values, or rejects them. codeQ's API keeps its own rules, and ignores them silently. */
+  private report(ignored: IgnoredInput): void {
+    const { context, route } = this;
+    if (route.plainErrors !== undefined) return;
+    context.observe.unknownInput?.(route.verb, route.template);
+    if (context.strict) throw ignored.error;
+    this.addHeader(warningHeader, ignored.warning);
   }
 
   // The end

@@ -28,6 +28,8 @@ export interface RestOptions {
    * `{template: "/api/v1/enqueue", member: "jobs", by: "/api/v1/enqueue/batch"}`.
    */
   lists?: readonly { template: string; member: string; by: string }[];
+  /** Fields that some clients send although the route does not need them. They are not reported as unknown. */
+  redundant?: readonly { template: string; field: string }[];
   /** `messageBytesMax` limits a JSON body, `drainBytesMax` and `drainMs` what is read after an early error. */
   limits?: Partial<TransportLimits>;
   /**
@@ -37,6 +39,8 @@ export interface RestOptions {
   valueBytesMax?: number;
   /** Maximum size of a raw body (webhooks), which is converted in one step and can grow sixfold by escapes. Default: 4 MiB, as in v0.3. */
   rawBodyBytesMax?: number;
+  /** True: unknown fields and values are an error. Default: false, and they are listed in the header `Corvo-Warning`. */
+  strict?: boolean;
   /**
    * Authenticates callers. It receives the path of the method, for example `/corvo.v1.WorkerService/Enqueue`, for every
    * URL.
@@ -72,6 +76,7 @@ export interface RestContext {
   readonly encoder: ProtoToJson;
   readonly limits: TransportLimits;
   readonly rawBodyBytesMax: number;
+  readonly strict: boolean;
   readonly clock: Clock;
   readonly authenticate: Authenticate | undefined;
   readonly observe: Observer;
@@ -98,6 +103,8 @@ export function createRestHandler(options: RestOptions): RestHandler {
     const [one, many] = [template, by].map((wanted) => table.endpoints.find((it) => it.binding.template === wanted));
     if (one !== undefined && many !== undefined) one.list = { member, by: many };
   }
+  for (const { template, field } of options.redundant ?? [])
+    table.endpoints.find((it) => it.binding.template === template)?.redundant.push(field);
   const limits = resolveLimits(options.limits);
   const { scanJson, clock = systemClock } = options;
   const context: RestContext = {
@@ -107,6 +114,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     encoder: new ProtoToJson(),
     limits,
     rawBodyBytesMax: options.rawBodyBytesMax ?? 4 * 1024 * 1024,
+    strict: options.strict ?? false,
     clock,
     authenticate: options.authenticate,
     observe: options.observe ?? {},

@@ -145,7 +145,7 @@ export abstract class JsonReader {
     return new BodyError(`${this.preface}${path} ${what}`, undefined, { field: path });
   }
 
-  private path(): string {
+  protected path(): string {
     let path = "";
     for (const step of this.trail.slice(0, this.depth)) {
       if (typeof step !== "number") path += path === "" ? step.name : `.${step.name}`;
@@ -153,7 +153,8 @@ export abstract class JsonReader {
       else {
         const start = -step;
         const stop = this.buf.indexOf(0x22, start);
-        path += `.${Buffer.from(this.buf.subarray(start, Math.min(stop < 0 ? this.end : stop, start + 80))).toString()}`;
+        const name = Buffer.from(this.buf.subarray(start, Math.min(stop < 0 ? this.end : stop, start + 80))).toString();
+        path += path === "" ? name : `.${name}`;
       }
     }
     return path;

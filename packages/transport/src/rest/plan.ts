@@ -35,6 +35,8 @@ export const Kind = {
   timestamp: 18,
   message: 19,
   map: 20,
+  /** A text like `1h` in a request, which becomes a number of milliseconds. */
+  duration: 21,
 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
@@ -93,6 +95,8 @@ export interface FieldPlan {
   readonly knownOnly: boolean;
   /** What is not a character becomes U+FFFD. */
   readonly freeText: boolean;
+  /** The texts that have a meaning. Any other text is reported as ignored. Undefined: every text has a meaning. */
+  readonly knownWords: readonly Uint8Array[] | undefined;
   /** What `always` writes if the field is absent. A message writes its own `always` fields instead. */
   readonly zeroOut: Uint8Array;
   /** With `message`: its plan. */
@@ -116,6 +120,8 @@ export class MessagePlan {
   /** Buckets by hash of the folded name. Their number is a power of two. */
   private buckets: FieldPlan[][] = [];
   mask = 0;
+  /** The folded names that `without` has left out. A body may have them, but they have no effect. */
+  redundant: Uint8Array[] = [];
 
   constructor(
     readonly desc: DescMessage,
@@ -143,6 +149,7 @@ export class MessagePlan {
   without(names: ReadonlySet<string>): MessagePlan {
     const copy = new MessagePlan(this.desc, this.fields);
     copy.index(this.shown.filter((f) => !names.has(f.desc.name)));
+    copy.redundant = [...names].map((name) => this.fields.find((f) => f.desc.name === name)?.folded ?? foldName(name));
     return copy;
   }
 
@@ -154,6 +161,7 @@ export class MessagePlan {
     const names = [
       ...fields,
       ...fields.filter((f) => f.kind === Kind.json && f.name !== f.desc.name).map(underRpcName),
+      ...fields.flatMap(underAlias),
     ];
     let size = 4;
     while (size < names.length * 2) size *= 2;
@@ -173,6 +181,13 @@ export class MessagePlan {
 function underRpcName(field: FieldPlan): FieldPlan {
   const { name } = field.desc;
   return { ...field, name, folded: foldName(name), asText: true };
+}
+
+/** `max_attempts` for `max_retries`. Returns nothing if the field has no alias. */
+function underAlias(field: FieldPlan): FieldPlan[] {
+  const { restAlias: name, unit } = restField(field.desc, extensions).rules;
+  if (name === "") return [];
+  return [{ ...field, name, folded: foldName(name), kind: unit === "ms" ? Kind.duration : field.kind }];
 }
 
 const plans = new Map<DescMessage, MessagePlan>();
@@ -217,6 +232,7 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
     freeText: rules.freeText,
+    knownWords: rules.knownWords === "" ? undefined : rules.knownWords.split(" ").map((word) => Buffer.from(word)),
     zeroOut: Buffer.from(repeated ? "[]" : zeroText(kind, enumOf)),
     message: kind === Kind.message && messageOf !== undefined ? planOf(messageOf) : undefined,
     key: map ? entryPart(desc, 1, scalarKinds[desc.mapKey], undefined, undefined) : undefined,
@@ -261,6 +277,7 @@ function entryPart(
       listKey: undefined,
       knownOnly: false,
       freeText: false,
+      knownWords: undefined,
       key: undefined,
       value: undefined,
     },

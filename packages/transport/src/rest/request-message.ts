@@ -4,6 +4,7 @@ import type { JsonToProto } from "./decode.js";
 import { LongJsonToProto } from "./decode-long.js";
 import { BodyError } from "./errors.js";
 import type { RestContext } from "./handler.js";
+import type { IgnoredInput } from "./ignored-input.js";
 import type { RestRoute } from "./routes.js";
 import { validateOnlyField } from "./rules.js";
 
@@ -18,6 +19,8 @@ export interface RequestHead {
   readonly values: readonly string[];
   readonly query: string;
   readonly idempotencyKey: string | undefined;
+  /** The conversion sets this if the request has unknown fields or values. */
+  ignored: IgnoredInput | undefined;
 }
 
 /** Converts a request with a short body, or without one, to protobuf. Throws a BodyError. */
@@ -27,6 +30,7 @@ export function requestMessage(context: RestContext, head: RequestHead, body: Ui
   addHead(decoder, head);
   if (route.rawBody !== undefined) decoder.bytes(route.rawBody, context.rawText(body));
   if (route.body === "json" && !(route.bodyOptional && isBlank(body))) decoder.body(route.input, body);
+  head.ignored = decoder.ignored;
   return decoder.take();
 }
 
@@ -47,7 +51,9 @@ export async function longRequestMessage(
   }
   const decoder = new LongJsonToProto(context.scanJson, context.valueBytesMax);
   addHead(decoder, head);
-  return inTurns(decoder.steps(head.route.input, body), principal, wanted);
+  const message = await inTurns(decoder.steps(head.route.input, body), principal, wanted);
+  head.ignored = decoder.ignored;
+  return message;
 }
 
 /** Starts the message with what path, headers and query say. A request ID in the body wins, because it comes later. */
@@ -65,16 +71,12 @@ function addHead(decoder: JsonToProto, { route, values, query, idempotencyKey }:
 
 /** Beside a JSON body, the query can only say that the request must not change anything. */
 function addQuery(decoder: JsonToProto, { body, input, validateOnly }: RestRoute, query: URLSearchParams): void {
-  if (body === "json") {
-    const asked = query.get(validateOnlyField);
-    if (asked !== null && validateOnly !== undefined) decoder.text(validateOnly, asked === "" ? "true" : asked);
-    return;
-  }
   let pairs = 0;
   for (const [name, value] of query) {
     if (++pairs > queryPairsMax) throw new BodyError("too many query parameters", undefined, { reason: "TOO_LARGE" });
-    const field = decoder.named(input, name);
-    if (field !== undefined) decoder.text(field, value);
+    const field = body !== "json" ? decoder.named(input, name) : name === validateOnlyField ? validateOnly : undefined;
+    if (field === undefined) decoder.ignoreParameter(name);
+    else decoder.text(field, body === "json" && value === "" ? "true" : value);
   }
 }
 

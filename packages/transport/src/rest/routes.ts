@@ -50,6 +50,8 @@ export interface RestRoute {
 export class RestEndpoint {
   /** See `RestRoute.list`. */
   list: { member: string; by: RestEndpoint } | undefined;
+  /** See `RestOptions.redundant`. */
+  readonly redundant: string[] = [];
   private made: RestRoute | undefined;
 
   constructor(
@@ -153,13 +155,14 @@ function find(node: Node, path: string, from: number, values: string[]): Leaf | 
   return leaf;
 }
 
-function restRoute({ route, binding, list }: RestEndpoint): RestRoute {
+function restRoute({ route, binding, list, redundant }: RestEndpoint): RestRoute {
   const { method, rules } = binding;
   if (route.handler.kind !== "unary") throw new Error(`${method.name}: REST needs a unary handler`);
   const input = planOf(method.input);
   const output = planOf(method.output);
   const requestId = input.fields.find((f) => f.desc.name === requestIdField);
   const held = new Set(binding.segments.filter((s) => typeof s !== "string").map((f) => f.name));
+  for (const name of redundant) held.add(name);
   if (binding.rawBody) held.add(binding.rawBody.name);
   const planned = (plan: MessagePlan, name: string): FieldPlan => {
     const field = plan.fields.find((f) => f.desc.name === name);

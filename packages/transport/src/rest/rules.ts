@@ -49,6 +49,8 @@ export interface RestFieldRules {
   listKey: string;
   knownOnly: boolean;
   freeText: boolean;
+  restAlias: string;
+  knownWords: string;
 }
 
 /** One HTTP method and path of one method. */
@@ -109,6 +111,8 @@ const noFieldRules: RestFieldRules = {
   listKey: "",
   knownOnly: false,
   freeText: false,
+  restAlias: "",
+  knownWords: "",
 };
 
 /** Returns the REST routes of a method: one per HTTP rule. Throws if a rule is not supported. */

@@ -422,7 +422,13 @@ type FieldRules struct {
 	Refusal string `protobuf:"bytes,21,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// Text for people, such as an error that a worker reports. In REST, half of a surrogate pair and bytes that are not UTF-8 become U+FFFD here;
 	// in other texts they are rejected.
-	FreeText      bool `protobuf:"varint,23,opt,name=free_text,json=freeText,proto3" json:"free_text,omitempty"`
+	FreeText bool `protobuf:"varint,23,opt,name=free_text,json=freeText,proto3" json:"free_text,omitempty"`
+	// A second name under which REST accepts the field. If the field has the unit "ms", the value under that name is a
+	// duration like `1h`.
+	RestAlias string `protobuf:"bytes,37,opt,name=rest_alias,json=restAlias,proto3" json:"rest_alias,omitempty"`
+	// The texts that have a meaning, separated by spaces. Unlike with `words`, any other text is accepted and means the
+	// default, because clients of Corvo v0.3 rely on that. REST reports it in the header `Corvo-Warning`.
+	KnownWords    string `protobuf:"bytes,38,opt,name=known_words,json=knownWords,proto3" json:"known_words,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -616,6 +622,20 @@ func (x *FieldRules) GetFreeText() bool {
 		return x.FreeText
 	}
 	return false
+}
+
+func (x *FieldRules) GetRestAlias() string {
+	if x != nil {
+		return x.RestAlias
+	}
+	return ""
+}
+
+func (x *FieldRules) GetKnownWords() string {
+	if x != nil {
+		return x.KnownWords
+	}
+	return ""
 }
 
 // Options of one method. They affect only the response in REST.
@@ -980,7 +1000,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xd6\x05\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x96\x06\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1009,7 +1029,11 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x06format\x18\x13 \x01(\x0e2\x18.corvo.options.v1.FormatR\x06format\x122\n" +
 	"\x05items\x18\x14 \x01(\v2\x1c.corvo.options.v1.FieldRulesR\x05items\x12\x18\n" +
 	"\arefusal\x18\x15 \x01(\tR\arefusal\x12\x1b\n" +
-	"\tfree_text\x18\x17 \x01(\bR\bfreeTextB\x06\n" +
+	"\tfree_text\x18\x17 \x01(\bR\bfreeText\x12\x1d\n" +
+	"\n" +
+	"rest_alias\x18% \x01(\tR\trestAlias\x12\x1f\n" +
+	"\vknown_words\x18& \x01(\tR\n" +
+	"knownWordsB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\x96\x03\n" +

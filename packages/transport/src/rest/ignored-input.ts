@@ -1,0 +1,44 @@
+// Clients of Corvo v0.3 may send fields and values that have no meaning, so REST accepts them. A typo must still be
+// noticed: the response lists what was ignored in the header `Corvo-Warning`, and a strict server rejects the request.
+import { BodyError } from "./errors.js";
+
+export const warningHeader = "Corvo-Warning";
+
+/** A request may have thousands of unknown fields, and a header must stay short. */
+const listedMax = 5;
+
+interface Ignored {
+  /** The path of the field, such as `jobs[2].paylod`. */
+  readonly field: string;
+  readonly text: string;
+}
+
+/** The parts of one request that have no effect. */
+export class IgnoredInput {
+  private readonly listed: Ignored[] = [];
+  private count = 0;
+
+  /** `describe` is called only for the first few, because it costs more than reading the field. */
+  add(describe: () => Ignored): void {
+    if (this.count++ < listedMax) this.listed.push(describe());
+  }
+
+  /** The value of the header. */
+  get warning(): string {
+    const more = this.count > listedMax ? [`and ${this.count - listedMax} more`] : [];
+    return [...this.listed.map(({ text }) => text), ...more].join("; ");
+  }
+
+  /** The error of a strict server. */
+  get error(): BodyError {
+    const message = `${this.warning}. Correct the request, or start the server with --strict-requests=false`;
+    return new BodyError(message, undefined, { field: this.listed[0].field, reason: "INVALID_VALUE" });
+  }
+}
+
+/** Quotes a caller's text so that it is short, and valid in a header. */
+export function quotedAscii(text: string): string {
+  const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  const quoted = JSON.stringify(text).replaceAll(/[^ -~]/g, escaped);
+  return quoted.length > 100 ? `${quoted.slice(0, 96)}..."` : quoted;
+}

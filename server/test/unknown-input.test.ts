@@ -1,0 +1,64 @@
+import { beforeAll, expect, test } from "vitest";
+import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve(withoutSearch);
+});
+
+const priorities = "(use critical, high, normal, 3, 4, 5, 6, 7, 8, 9)";
+
+test("an enqueue accepts delay and max_attempts", async () => {
+  const { json, headers } = await server.rest.post("enqueue", { queue: "q", delay: "1h", max_attempts: 9 });
+  expect(headers["corvo-warning"]).toBeUndefined();
+  const job = (await server.rest.get(`jobs/${json.job_id}`)).json;
+  expect(job).toMatchObject({ state: "scheduled", max_retries: 9 });
+  expect(Date.parse(job.scheduled_at) - Date.parse(job.created_at)).toBe(3_600_000);
+  for (const delay of ["soon", "-1s", "9000h", 60])
+    expect(await server.rest.post("enqueue", { queue: "q", delay })).toMatchObject({
+      status: 400,
+      json: { field: "delay", error: expect.stringContaining("must be a duration") },
+    });
+});
+
+test.each<[path: string, body: object, warning: string | undefined]>([
+  ["enqueue", { queue: "q", priority: "9", retry_backoff: "fixed", payload: { any: 1 } }, undefined],
+  ["enqueue", { queue: "q", priority: "" }, undefined],
+  ["heartbeat", { worker_id: "w", jobs: [{ job_id: "job_1" }] }, undefined],
+  ["queues/q/concurrency", { name: "q", max: 5 }, undefined],
+  [
+    "enqueue",
+    { queue: "q", paylod: 1, priority: "hihg" },
+    `unknown field "paylod"; unknown value "hihg" in "priority" ${priorities}`,
+  ],
+  ["enqueue", { jobs: [{ queue: "q" }, { queue: "q", agent: { cost: 1 } }] }, 'unknown field "jobs[1].agent.cost"'],
+  ["enqueue", { queue: "q", payload: "x".repeat(100_000), größe: 1 }, 'unknown field "gr\\u00f6\\u00dfe"'],
+  ["enqueue?delay=1h", { queue: "q" }, 'unknown query parameter "delay"'],
+  ["webhooks/q?priority=low", {}, `unknown value "low" in "priority" ${priorities}`],
+  [
+    "enqueue",
+    { queue: "q", a: 1, b: 1, c: 1, d: 1, e: 1, f: 1, g: 1 },
+    `${[..."abcde"].map((name) => `unknown field "${name}"; `).join("")}and 2 more`,
+  ],
+])("request %# to %s is accepted, and the response names what was ignored", async (path, body, warning) => {
+  const { status, headers } = await server.rest.post(path, body);
+  expect(status).toBeLessThan(300);
+  expect(headers["corvo-warning"]).toBe(warning);
+});
+
+test("a strict server rejects and counts such requests, and changes nothing", async () => {
+  const { rest, stop } = await serve({ ...withoutSearch, "strict-requests": "true" });
+  expect(await rest.post("enqueue", { queue: "q", paylod: 1 })).toMatchObject({
+    status: 400,
+    json: { reason: "INVALID_VALUE", field: "paylod", error: expect.stringContaining('unknown field "paylod"') },
+  });
+  expect((await rest.post("enqueue", { queue: "q", priority: "hihg" })).json.field).toBe("priority");
+  expect((await rest.get("queues")).json).toEqual([]);
+  expect((await rest.post("enqueue", { queue: "q", priority: "high" })).status).toBe(201);
+  expect((await rest.post("/v1/codeq/tasks", { command: "c", payload: 1, extra: 1 })).status).toBe(202);
+  expect((await rest.get("metrics")).text).toContain(
+    'corvo_http_unknown_input_total{method="POST",route="/api/v1/enqueue"} 2\n',
+  );
+  await stop();
+});
