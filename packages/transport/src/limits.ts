@@ -119,6 +119,10 @@ export interface TransportLimits {
   drainBytesMax: number;
   /** Maximum time for that. 1 s. */
   drainMs: number;
+  /** Replaces `drainBytesMax` for an authenticated caller, so that it can finish a large upload and read its error. 64 MiB. */
+  authenticatedDrainBytesMax: number;
+  /** How long such a caller may take, if it sends something within each `drainMs`. 30 s. */
+  authenticatedDrainMs: number;
 }
 
 export const transportLimits: TransportLimits = {
@@ -152,6 +156,8 @@ export const transportLimits: TransportLimits = {
   invalidFramesMax: 100,
   drainBytesMax: 1024 * 1024,
   drainMs: 1000,
+  authenticatedDrainBytesMax: 64 * 1024 * 1024,
+  authenticatedDrainMs: 30_000,
 };
 
 /** Returns all limits with their defaults. Throws an error that names the limit if a value is invalid. */

@@ -174,7 +174,7 @@ function restHandler(groups: Groups, routes: readonly Route[], shared: Shared): 
     scanJson: scanJsonValue,
     strict: options.strictRequests,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
-    rawBodyBytesMax: options.payloadBytesMax || undefined, // the body is the payload
+    payloadBytesMax: options.payloadBytesMax,
     seen: (principal) => groups[namespaces.shardOfCaller(principal)].replica.engine.appliedIndex,
   });
 }

@@ -8,7 +8,7 @@ import { changeDocument, cutText, edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import { replaceRequest } from "../state/job-memory.js";
 import { releaseHeld } from "../state/lists.js";
-import { cannotBe, namedJob } from "../state/named-job.js";
+import { cannotBe, jobNotFound, type NamedJob, namedJob, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
@@ -26,8 +26,8 @@ export function reject(s: State, c: Command): Refusal | undefined {
   const job = namedJob(s, c);
   if (isRefusal(job)) return job;
   const { row } = job;
-  if (row < 0 || job.state !== JobState.held) return cannotBe(job, "rejected");
   const r = reader.read(c.buf, c.start, c.end);
+  if (row < 0 || job.state !== JobState.held) return r.revise ? cannotBeRevised(job) : cannotBe(job, "rejected");
   if (r.revise) {
     const content = r.payloadJsonEnd + r.checkpointJsonEnd + r.noteEnd > 0;
     if (!content)
@@ -38,6 +38,11 @@ export function reject(s: State, c: Command): Refusal | undefined {
   } else rejected(s, row, r);
   if (s.answering) answerStatus(s.out, r.revise ? jobStateNames[s.jobs.state(row)] : "dead");
   return undefined;
+}
+
+function cannotBeRevised(job: NamedJob): Refusal {
+  if (job.state === 0) return jobNotFound(job);
+  return wrongState(`job "${job.id}" is ${jobStateNames[job.state]}; only a held job can be revised`);
 }
 
 function rejected(s: State, row: number, r: RejectJobRequestReader): void {

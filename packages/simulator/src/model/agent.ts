@@ -80,8 +80,9 @@ export function setPolicy(state: State, command: Extract<Command, { verb: "setPo
 /** Sends a held job back with another payload, another checkpoint or a note. */
 export function revise(state: State, command: Extract<Command, { verb: "revise" }>): Outcome {
   const job = state.jobs.get(command.jobId);
-  const message = `job "${command.jobId}" not found or cannot be rejected from current state`;
-  if (!job) return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message };
+  if (!job)
+    return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message: `job "${command.jobId}" not found` };
+  const message = `job "${command.jobId}" is ${job.state}; only a held job can be revised`;
   if (job.state !== "held") return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE", message };
   const { payload, checkpoint, note } = command;
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };

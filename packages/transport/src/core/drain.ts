@@ -1,15 +1,22 @@
 import type { Readable } from "node:stream";
+import { callerOf, isAnonymous } from "./connection-guard.js";
 import type { TimedLimits } from "./context.js";
 
 /**
  * Reads and discards the rest of a request, within limits. Node keeps the connection of an abandoned request, but does
  * not read it any more: over HTTP/1.1 the next request is never seen; over HTTP/2 a caller that sends until it is told
  * to stop never sees the response. Resolves true when the request has ended.
+ *
+ * Many clients read the response only after they have sent the whole request. An authenticated caller therefore gets larger
+ * limits, as long as it keeps sending.
  */
 export function drain(request: Readable & { complete?: boolean }, { limits, clock }: TimedLimits): Promise<boolean> {
   if (request.readableEnded || request.destroyed) return Promise.resolve(true);
   return new Promise((resolve) => {
-    let bytes = limits.drainBytesMax;
+    const caller = callerOf(request);
+    const isKnown = caller !== undefined && !isAnonymous(caller);
+    const untilMs = clock.monotonicMs() + (isKnown ? limits.authenticatedDrainMs : 0);
+    let bytes = isKnown ? limits.authenticatedDrainBytesMax : limits.drainBytesMax;
     const stop = (ended: boolean): void => {
       cancelTimer();
       request.off("data", onData).off("end", onEnd).off("close", onEnd);
@@ -21,7 +28,12 @@ export function drain(request: Readable & { complete?: boolean }, { limits, cloc
       if ((bytes -= chunk.length) < 0) stop(false);
     };
     const onEnd = (): void => stop(true);
-    const cancelTimer = clock.after(limits.drainMs, () => stop(false));
+    const setTimer = (bytesBefore: number): (() => void) =>
+      clock.after(limits.drainMs, () => {
+        if (bytes < bytesBefore && clock.monotonicMs() < untilMs) cancelTimer = setTimer(bytes);
+        else stop(false);
+      });
+    let cancelTimer = setTimer(bytes);
     // A suspended iterator keeps its listener, which makes resume() ineffective.
     request.removeAllListeners("readable");
     request.on("data", onData).on("end", onEnd).on("close", onEnd);

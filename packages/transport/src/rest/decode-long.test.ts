@@ -97,32 +97,24 @@ describe("very long bodies", () => {
     ["white space", repeated("", " ", "{}"), "invalid JSON"],
     ["a list", repeated("[", "0,", "0]"), "invalid JSON: the body must be a JSON object"],
     ["lists as jobs", repeated('{"jobs":[', "[],", "[]]}"), "invalid JSON: jobs[0] must be an object"],
-    ["empty jobs", repeated('{"jobs":[', "{},", "{}]}"), "invalid JSON: jobs has more than 10000 items"],
+    ["empty jobs", repeated('{"jobs":[', "{},", "{}]}"), "jobs has more than 10000 items"],
     [
       "lists that nobody knows",
       repeated('{"x":[', "[],", "[]]}"),
-      "invalid JSON: an unknown member is longer than 1048576 bytes",
+      "an unknown field too large: more than 1048576 bytes",
     ],
-    [
-      "keys in a job",
-      repeated('{"jobs":[{', '"k1":1,', '"z":1}]}'),
-      "invalid JSON: jobs[0] is longer than 1048576 bytes",
-    ],
+    ["keys in a job", repeated('{"jobs":[{', '"k1":1,', '"z":1}]}'), "jobs[0] too large: more than 1048576 bytes"],
     [
       "keys in a payload",
       repeated('{"jobs":[{"payload":{', '"k1":1,', '"z":1}}]}'),
-      "invalid JSON: jobs[0].payload is longer than 1048576 bytes",
+      "jobs[0].payload too large: more than 1048576 bytes",
     ],
     [
       "a string of escapes",
       repeated('{"jobs":[{"queue":"', "\\u0041", '"}]}'),
-      "invalid JSON: jobs[0].queue is longer than 1048576 bytes",
+      "jobs[0].queue too large: more than 1048576 bytes",
     ],
-    [
-      "a number as payload",
-      repeated('{"jobs":[{"payload":', "1", "}]}"),
-      "invalid JSON: jobs[0] is longer than 1048576 bytes",
-    ],
+    ["a number as payload", repeated('{"jobs":[{"payload":', "1", "}]}"), "jobs[0] too large: more than 1048576 bytes"],
     [
       "a number",
       repeated('{"jobs":[{"max_retries":', "1", "}]}"),

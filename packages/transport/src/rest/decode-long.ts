@@ -25,6 +25,8 @@ export class LongJsonToProto extends JsonToProto {
   constructor(
     scanJson: ScanJson,
     private readonly valueBytesMax: number,
+    /** The server's limit for payloads, for error messages. 0: there is none. */
+    private readonly payloadBytesMax = 0,
   ) {
     super(scanJson);
   }
@@ -90,14 +92,18 @@ export class LongJsonToProto extends JsonToProto {
 
   private tooMany(depth: number): never {
     this.depth = depth;
-    this.wrong(`has more than ${objectsMax} items`);
+    const field = this.path();
+    throw new BodyError(`${field} has more than ${objectsMax} items`, undefined, { field });
   }
 
   protected override tooLong(): never {
-    const what = `is longer than ${this.valueBytesMax} bytes`;
-    // A member without a field has no path.
-    const { message, more } =
-      this.depth === 0 ? new BodyError(`${this.preface}an unknown member ${what}`, undefined) : this.fault(what);
-    throw new BodyError(message, undefined, { field: more.field, reason: "PAYLOAD_TOO_LARGE" });
+    const field = this.path() || undefined; // an unknown field has no path
+    const last = this.trail[this.depth - 1];
+    const isPayload = typeof last === "object" && last.desc.name.endsWith("payload_json");
+    const message =
+      isPayload && this.payloadBytesMax > 0 && this.end - this.pos > this.payloadBytesMax
+        ? `${field} too large: the limit is ${this.payloadBytesMax} bytes (--max-payload-size)`
+        : `${field ?? "an unknown field"} too large: more than ${this.valueBytesMax} bytes`;
+    throw new BodyError(message, undefined, { field, reason: "PAYLOAD_TOO_LARGE" });
   }
 }

@@ -148,6 +148,7 @@ export class Exchange extends OpenCall implements Call {
     const { limits } = context;
     const rules = {
       bytesMax: route.body === "raw" ? context.rawBodyBytesMax : messageBytesMaxOf(this.principal, limits),
+      isPayload: route.body === "raw",
       mustBeJson: route.body === "json" && route.plainErrors === undefined,
     };
     if (route.body === "none" || announcedBytes(req, rules) === 0) {
@@ -294,8 +295,24 @@ export class Exchange extends OpenCall implements Call {
     writeHead(res, status, headers);
     if (status === 204) (res as ServerResponse).end();
     else if (text === undefined) (res as ServerResponse).end(body);
+    else if (status === 413 && this.closesDuringUpload) this.endAfterUpload(text);
     else (res as ServerResponse).end(text, latin1 ? "latin1" : "utf8");
     context.observe.call?.(this.route.route, "rest", code, status, durationMs);
+  }
+
+  /** True: ending the response would close the connection while the client is still sending. */
+  private get closesDuringUpload(): boolean {
+    const { req, res } = this;
+    if (req instanceof BufferedRequest || req.httpVersionMajor !== 1 || req.complete) return false;
+    const waitsForContinue = this.body === undefined && req.headers.expect !== undefined;
+    return !(res as ServerResponse).shouldKeepAlive && !waitsForContinue;
+  }
+
+  /** Closing a socket with unread data resets it, and a client that reads only after sending would never see the response. */
+  private endAfterUpload(text: string): void {
+    const res = this.res as ServerResponse;
+    res.write(text);
+    void drain(this.req as IncomingMessage, this.context).then(() => res.end());
   }
 
   /**

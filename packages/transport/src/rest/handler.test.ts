@@ -45,7 +45,7 @@ const rest = createRestHandler({
   routes,
   scanJson: scanJsonValue,
   limits: { messageBytesMax: 300_000, bufferedBytesMax: 1_000_000 },
-  rawBodyBytesMax: 100_000,
+  payloadBytesMax: 100_000,
   authenticate: (header) =>
     header("x-api-key") === "wrong" ? new RpcError("unauthenticated", "", "invalid API key") : "somebody",
   observe: {
@@ -173,7 +173,7 @@ describe.each([1, 2] as const)("HTTP/%i", (version) => {
     expect([answer.status, JSON.parse(answer.text)]).toEqual([
       413,
       {
-        error: `payload too large: ${body.length} bytes (max 300000)`,
+        error: `request body too large: ${body.length} bytes (max 300000)`,
         code: "PAYLOAD_TOO_LARGE",
         reason: "PAYLOAD_TOO_LARGE",
       },

@@ -37,8 +37,11 @@ export interface RestOptions {
    * step. Default: 1 MiB, four times the largest payload.
    */
   valueBytesMax?: number;
-  /** Maximum size of a raw body (webhooks), which is converted in one step and can grow sixfold by escapes. Default: 4 MiB, as in v0.3. */
-  rawBodyBytesMax?: number;
+  /**
+   * The server's limit for payloads. It also limits a raw body (webhooks), which is converted in one step and can grow sixfold
+   * by escapes. Default: 0, which means no limit for payloads, and 4 MiB for a raw body, as in v0.3.
+   */
+  payloadBytesMax?: number;
   /** True: unknown fields and values are an error. Default: false, and they are listed in the header `Corvo-Warning`. */
   strict?: boolean;
   /**
@@ -75,6 +78,7 @@ export interface RestContext {
   readonly decoder: JsonToProto;
   readonly encoder: ProtoToJson;
   readonly limits: TransportLimits;
+  readonly payloadBytesMax: number;
   readonly rawBodyBytesMax: number;
   readonly strict: boolean;
   readonly clock: Clock;
@@ -113,7 +117,8 @@ export function createRestHandler(options: RestOptions): RestHandler {
     decoder: new JsonToProto(scanJson),
     encoder: new ProtoToJson(),
     limits,
-    rawBodyBytesMax: options.rawBodyBytesMax ?? 4 * 1024 * 1024,
+    payloadBytesMax: options.payloadBytesMax ?? 0,
+    rawBodyBytesMax: options.payloadBytesMax || 4 * 1024 * 1024,
     strict: options.strict ?? false,
     clock,
     authenticate: options.authenticate,

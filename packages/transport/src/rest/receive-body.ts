@@ -18,6 +18,8 @@ interface Announcement {
 export interface BodyRules {
   readonly bytesMax: number;
   readonly mustBeJson: boolean;
+  /** True: the whole body is a job's payload. */
+  readonly isPayload: boolean;
 }
 
 /**
@@ -26,12 +28,13 @@ export interface BodyRules {
  */
 export function announcedBytes(
   { headers, httpVersionMajor }: Announcement,
-  { bytesMax, mustBeJson }: BodyRules,
+  { bytesMax, mustBeJson, isPayload }: BodyRules,
 ): number | undefined {
   const length = headers["content-length"];
   if (length === undefined) return httpVersionMajor === 1 && headers["transfer-encoding"] === undefined ? 0 : undefined;
   const bytes = Number(length);
-  if (bytes > bytesMax) throw tooLarge(`payload too large: ${bytes} bytes (max ${bytesMax})`);
+  if (bytes > bytesMax)
+    throw tooLarge(`${isPayload ? "payload" : "request body"} too large: ${bytes} bytes (max ${bytesMax})`);
   if (bytes > 0 && mustBeJson) assertJson(headers);
   return bytes;
 }

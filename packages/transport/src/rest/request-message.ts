@@ -49,7 +49,7 @@ export async function longRequestMessage(
     await new Turn(principal).next(); // it is one value, so it is one step
     return wanted() ? requestMessage(context, head, body) : undefined;
   }
-  const decoder = new LongJsonToProto(context.scanJson, context.valueBytesMax);
+  const decoder = new LongJsonToProto(context.scanJson, context.valueBytesMax, context.payloadBytesMax);
   addHead(decoder, head);
   const message = await inTurns(decoder.steps(head.route.input, body), principal, wanted);
   head.ignored = decoder.ignored;
