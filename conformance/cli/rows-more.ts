@@ -24,7 +24,7 @@ const aWebhook = async (world: World) => {
   return { hook: id };
 };
 const aSubscription = async (world: World) => {
-  const { json } = await world.rest.post("subscriptions", { url: "http://192.0.2.1/x", queues: [world.queue()] });
+  const { json } = await world.rest.post("subscriptions", { url: "http://workers.invalid/x", queues: [world.queue()] });
   return { id: String(json?.id) };
 };
 const aNamespace = async (world: World) => {
@@ -180,7 +180,7 @@ export const more: readonly CliRow[] = [
     command: "subscription create, list, renew, delete",
     cases: [
       {
-        line: "subscription create http://192.0.2.1/x --queue {queue} --mode group --group g --min-interval-seconds 9",
+        line: "subscription create http://workers.invalid/x --queue {queue} --mode group --group g --min-interval-seconds 9",
         given: aQueue,
         out: /^Subscription \S+ created; it ends at 2/,
       },

@@ -58,7 +58,8 @@ def filter_failure(context, failure, case, response):
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)
     if BYTES.search(error["error"]) and not sent.isascii():
         return False
-    return not error["error"].endswith(BETWEEN_FIELDS)
+    # Whether a private address is allowed depends on a flag, which the document cannot express.
+    return not error["error"].endswith((*BETWEEN_FIELDS, "--webhook-allow-private"))
 
 
 @schemathesis.hook

@@ -32,7 +32,7 @@ const overrides = {
 let server: TestServer;
 let headers: Record<string, string>;
 beforeAll(async () => {
-  server = await serve({ "rate-limit-enabled": "false" });
+  server = await serve({ "webhook-allow-private": "true" });
   headers = { "x-api-key": (await server.rest.post("auth/keys", { name: "tester", role: "admin" })).json.api_key };
 });
 

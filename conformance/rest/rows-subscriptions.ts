@@ -1,7 +1,7 @@
 import type { Row, World } from "./row.js";
 import { listWith, text, time } from "./shape.js";
 
-const url = "http://192.0.2.1/wake";
+const url = "http://workers.invalid/wake";
 
 const aSubscription = async (world: World) => {
   const { json } = await world.rest.post("subscriptions", { url, queues: [world.queue()] });

@@ -61,9 +61,10 @@ func (w *Webhooks) List(ctx context.Context) ([]WebhookInfo, error) {
 
 // Set adds a webhook, or changes the one with this ID. secret is the one of GenerateSecret.
 func (w *Webhooks) Set(ctx context.Context, webhook Webhook, options ...CallOption) (id, secret string, err error) {
+	enabled := !webhook.Disabled
 	answer, err := call(ctx, w.c, w.c.rpc.webhooks.SetWebhook, &corvov1.SetWebhookRequest{
 		Id: webhook.ID, Url: webhook.URL, Events: webhook.Events, Queues: webhook.Queues, Secret: webhook.Secret,
-		GenerateSecret: webhook.GenerateSecret, Enabled: !webhook.Disabled, RetryLimit: int32(webhook.Attempts),
+		GenerateSecret: webhook.GenerateSecret, Enabled: &enabled, RetryLimit: int32(webhook.Attempts),
 	}, options...)
 	return answer.GetId(), answer.GetSecret(), err
 }

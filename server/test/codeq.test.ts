@@ -364,16 +364,13 @@ describe("callbacks", () => {
     await receiver.stop();
   });
 
-  test("to private addresses are refused unless they are allowed", async () => {
-    const receiver = await new Receiver().start();
+  test("to private addresses are rejected unless they are allowed, also within a batch", async () => {
     const strict = await serveCodeq(testTokens, { "webhook-allow-private": "false" });
-    const id = await strict.as("producer").add("call", { webhook: receiver.url });
-    await strict.as("worker").take("call");
-    await strict.as("worker").post(`tasks/${id}/result`, { status: "COMPLETED", result: {} });
-    await strict.idle();
-    const { deliveries } = (await strict.rest.get("webhooks/callbacks/deliveries")).json;
-    expect(deliveries[0].last_error).toContain("--webhook-allow-private");
-    expect(receiver.received).toEqual([]);
-    await receiver.stop();
+    const tasks = ["http://127.0.0.1:9/", ""].map((webhook) => ({ command: "call", payload: 1, webhook }));
+    const { json } = await strict.as("producer").post("tasks/batch", { tasks });
+    expect(json.results).toMatchObject([
+      { error: expect.stringMatching(/^invalid webhook url: 127.0.0.1 .* --webhook-allow-private$/) },
+      { task: { command: "call" } },
+    ]);
   });
 });

@@ -17,7 +17,7 @@ let rest: AdminRest;
 let serial = 0;
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
+  server = await serve({ "admin-password": password, "webhook-allow-private": "true" });
   rest = new AdminRest(server.port, password);
   return () => rest.close();
 });

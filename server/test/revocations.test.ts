@@ -120,7 +120,7 @@ it("a session that was ended while its key was expired stays so when the key is 
 
 it("only an admin of default changes what applies to all namespaces, also before there is another one", async () => {
   const operator = as(await newKey({ name: "k", role: "operator" }));
-  const { id } = (await call("POST", "/webhooks", { url: "https://example.com/a" }, admin)).json;
+  const { id } = (await call("POST", "/webhooks", { url: "https://example.com/a", enabled: false }, admin)).json;
   const policy = (await call("POST", "/approval-policies", { name: "all", queue: "none" }, admin)).json;
   const answers = [
     await call("POST", "/webhooks", { id, url: "https://example.com/b" }, operator),

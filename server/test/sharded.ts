@@ -8,7 +8,7 @@ import { Stream, transportTo } from "./codeq-stream.js";
 import type { TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
-export const fourShards = { "raft-shards": "4", "admin-password": password, "rate-limit-enabled": "false" };
+export const fourShards = { "raft-shards": "4", "admin-password": password, "webhook-allow-private": "true" };
 
 /** The headers of an admin who selects a namespace. */
 export const adminIn = (namespace: string): Record<string, string> => ({ ...admin, "x-corvo-namespace": namespace });

@@ -232,7 +232,8 @@ describe("an admin of default who selects no namespace", () => {
 
   test("cannot change another namespace's webhook, and creates none with its ID", async () => {
     for (const name of ["acme", "neighbour"]) {
-      const { id } = (await within(server, name).post("webhooks", { url: "http://127.0.0.1:9/own" })).json;
+      const { id } = (await within(server, name).post("webhooks", { url: "http://127.0.0.1:9/own", enabled: false }))
+        .json;
       expect((await root.post("webhooks", { id, url: "http://127.0.0.1:9/all" })).json.reason).toBe("NOT_FOUND");
     }
     expect((await root.get("webhooks")).json).toEqual([]);

@@ -18,7 +18,8 @@ describe.each(allLayouts)("$name", (layout) => {
     const [acme, beta, plain] = [await operatorOf("acme"), await operatorOf("beta"), await operatorOf("default")];
     for (const who of [acme, beta, plain]) {
       await who.post(`batch/${(await who.post("batch", {})).json.batch_id}/seal`);
-      const { id } = (await who.post("webhooks", { url: "http://127.0.0.1:1/", events: ["dead"] })).json;
+      const { id } = (await who.post("webhooks", { url: "http://127.0.0.1:1/", enabled: false, events: ["dead"] }))
+        .json;
       await who.post(`webhooks/${id}/test`);
     }
     const seen = async (who: Rest): Promise<string[]> => {

@@ -135,13 +135,21 @@ describe.each(layouts)("a webhook of a namespace, $name", (layout) => {
     }
     expect(await list("acme")).toMatchObject([{ id, url: `${receivers.acme.url}/hook` }]);
     // Values in the request are ignored.
-    const forged = await server.rest.post("webhooks", { url: "https://x.example/", namespace: "acme" }, keys.umbrella);
+    const forged = await server.rest.post(
+      "webhooks",
+      { url: "https://x.example/", enabled: false, namespace: "acme" },
+      keys.umbrella,
+    );
     expect((await list("umbrella")).find((hook) => hook.id === forged.json.id)).toMatchObject({
       namespace: "umbrella",
     });
     await server.rest.call("DELETE", `webhooks/${forged.json.id}`, undefined, keys.umbrella);
     // IDs are shared by all namespaces, so a namespace cannot choose one to find out whether it exists.
-    const free = await server.rest.post("webhooks", { id: "free", url: "https://x.example/" }, keys.umbrella);
+    const free = await server.rest.post(
+      "webhooks",
+      { id: "free", url: "https://x.example/", enabled: false },
+      keys.umbrella,
+    );
     expect([free.status, free.json.error]).toEqual([400, 'webhook "free" not found']);
     expect((await server.rest.post("webhooks", { id: "free", url: "https://x.example/" }, keys.plain)).json).toEqual({
       status: "ok",

@@ -38,6 +38,13 @@ async function shown(id: string, at = server) {
 }
 
 describe("webhooks over REST", () => {
+  it("are enabled when they are new, and otherwise stay as they are unless the request says so", async () => {
+    const enabledAfter = async (enabled?: boolean): Promise<boolean> =>
+      (await shown(await hook("https://hooks.example/x", { id: "switch", enabled }))).enabled;
+    expect([await enabledAfter(), await enabledAfter()]).toEqual([true, true]);
+    expect([await enabledAfter(false), await enabledAfter(), await enabledAfter(true)]).toEqual([false, false, true]);
+  });
+
   it("are set, listed, changed and deleted; a secret is shown once", async () => {
     const made = await server.rest.post("webhooks", {
       url: "https://hooks.example/x",
@@ -58,7 +65,7 @@ describe("webhooks over REST", () => {
         url: "https://hooks.example/x",
         events: ["completed", "dead"],
         has_secret: true,
-        enabled: false,
+        enabled: true,
         retry_limit: 3,
         created_at: expect.stringMatching(/Z$/),
         delivered: 0,
@@ -289,20 +296,39 @@ describe("deliveries (J23)", () => {
 });
 
 describe("where deliveries may go", () => {
-  it("not to this machine nor to private networks, unless that is allowed", async () => {
-    const closed = await serve({ "read-view": "false" });
-    const to = await receiver();
-    for (const url of [
-      to.url,
-      to.url.replace("127.0.0.1", "localhost"),
-      to.url.replace("127.0.0.1", "[::ffff:127.0.0.1]"),
-    ]) {
-      const id = await hook(url, { events: ["enqueued"], retry_limit: 1 }, closed);
-      await closed.rest.add("q");
-      const { last_error } = await shown(id, closed);
-      expect(last_error).toContain("needs --webhook-allow-private");
-      await closed.rest.delete(`webhooks/${id}`);
+  it("a URL with a private address is rejected at once, with the name of the flag", async () => {
+    const { rest, stop } = await serve({ "read-view": "false" });
+    for (const host of ["10.1.2.3", "0x7f.1", "[::1]", "[::ffff:127.0.0.1]", "LocalHost"]) {
+      const url = `http://${host}/hook`;
+      const job = { queue: "q", callback_url: url };
+      for (const [path, body] of [
+        ["webhooks", { url }],
+        ["subscriptions", { url }],
+        ["enqueue", job],
+        ["enqueue/batch", { jobs: [job] }],
+        ["schedules", { name: "s", cron: "@daily", job }],
+        ["/v1/codeq/tasks", { command: "q", payload: 1, webhook: url }],
+        ["/v1/codeq/workers/subscriptions", { callbackUrl: url }],
+      ] as const) {
+        const { status, json } = await rest.post(path, body);
+        expect([path, status, json.error]).toEqual([path, 400, expect.stringContaining("--webhook-allow-private")]);
+      }
     }
+    expect((await rest.post("webhooks", { url: "http://10.1.2.3/", enabled: false })).status).toBe(200);
+    expect((await rest.post("enqueue", { queue: "q", callback_url: "http://8.8.8.8/" })).status).toBe(201);
+    await stop();
+  });
+
+  it("a webhook that was once allowed reaches no private address without the flag", async () => {
+    const to = await receiver();
+    const open = await serve({ "read-view": "false", "webhook-allow-private": "true" });
+    const ids: string[] = [];
+    for (const host of ["127.0.0.1", "localhost", "[::ffff:127.0.0.1]"])
+      ids.push(await hook(to.url.replace("127.0.0.1", host), { events: ["enqueued"], retry_limit: 1 }, open));
+    await open.stop();
+    const closed = await serve({ "read-view": "false" }, open.dir);
+    await closed.rest.add("q");
+    for (const id of ids) expect((await shown(id, closed)).last_error).toContain("needs --webhook-allow-private");
     expect(to.received).toEqual([]);
     await closed.stop();
   });

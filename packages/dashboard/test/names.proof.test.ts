@@ -8,7 +8,7 @@ it("commands and forms mean the namespace, the key and the queues that the page 
   const acme = { "x-api-key": "correct horse", "x-corvo-namespace": "acme" };
   const hook = "https://example.com/h";
   await rest.post("auth/keys", { name: "ada", role: "worker" }, acme);
-  await rest.post("webhooks", { url: hook, queues: ["eu, payments"], retry_limit: 7 }, acme);
+  await rest.post("webhooks", { url: hook, enabled: false, queues: ["eu, payments"], retry_limit: 7 }, acme);
   const { job_id } = (await rest.post("enqueue", { queue: "payments " }, acme)).json;
   await rest.post("enqueue", { queue: "pay*" }, acme);
   const { page } = await open(`${url}/ui/jobs?ns=acme`);

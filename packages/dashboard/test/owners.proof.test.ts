@@ -43,7 +43,7 @@ it("an operator is offered no action on a webhook of the whole server", async ()
   receiver.behave = () => 500;
   const [shared, own] = [`${receiver.url}/shared`, `${receiver.url}/own`];
   const { id } = await post("webhooks", { url: shared, enabled: true, retry_limit: 1 });
-  await post("webhooks", { url: own }, operator);
+  await post("webhooks", { url: own, enabled: false }, operator);
   await post(`webhooks/${id}/test`, {});
   const page = await openAs(operator, "webhooks");
   const again = page.getByRole("button", { name: /^Send (\d+ events? )?again/ });

@@ -148,7 +148,7 @@ test("no budget, policy or webhook names a queue with its namespace twice", () =
       one.apply(Verb.SET_BUDGET, (w) => encodeSetBudgetRequest(w, { scope: "queue", target: queue, dailyUsd: 1 })),
       one.apply(Verb.SET_POLICY, (w) => encodeSetApprovalPolicyRequest(w, { name: "p", queue })),
       one.apply(Verb.SET_WEBHOOK, (w) =>
-        encodeSetWebhookRequest(w, { url: "https://a.example", queues: ["a", queue] }),
+        encodeSetWebhookRequest(w, { url: "https://a.example", enabled: false, queues: ["a", queue] }),
       ),
     ].map(({ refusal }) => refusal?.reason ?? "done");
   for (const one of [acme, admin]) {

@@ -13,6 +13,7 @@ import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
 import { timestamp } from "../rpc/messages.js";
+import { hostCheck, privateHostText } from "../webhooks/addresses.js";
 import { executeBatch } from "./batch.js";
 import { findBrief, findLikelyLive } from "./find-task.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
@@ -87,7 +88,7 @@ export class TaskCreator {
         all.push({ at, command: task.command, job: requestOf(task, keyOf(task.idempotencyKey), codeq, nowMs) });
     if (await this.addItems(call, all, ids)) return ids;
     const rule = commandRule(Verb.ENQUEUE);
-    const options = { payloadBytesMax, rest: false };
+    const options = { payloadBytesMax, rest: false, checkHost: hostCheck(this.group.options) };
     const valid = all.filter(({ job }) => !isRefusal(rule.validate(written(encodeEnqueueRequest, job), options)));
     if (valid.length < all.length && (await this.addItems(call, valid, ids))) return ids;
     const parts = byQueue(valid).filter(({ length }) => length > 1 && length < valid.length);
@@ -120,11 +121,18 @@ export class TaskCreator {
     } catch (cause) {
       if (!(cause instanceof RpcError)) throw cause;
       if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
-      if (cause.more.field === "callback_url") throw wrong("invalid webhook url");
+      if (cause.more.field === "callback_url") throw wrong(webhookError(cause));
       if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON") throw wrong("invalid payload");
       throw cause;
     }
   }
+}
+
+/** codeQ has one text for every bad URL. A private address works there, so that error also names the remedy. */
+function webhookError({ message }: RpcError): string {
+  return message.endsWith(privateHostText(""))
+    ? message.replace("callback_url", "invalid webhook url")
+    : "invalid webhook url";
 }
 
 function byQueue(items: readonly Item[]): Item[][] {

@@ -5,6 +5,7 @@ import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { addSubscription, renewSubscription, tenantPrefix, type Wish } from "../subscriptions/store.js";
+import { hostCheck } from "../webhooks/addresses.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
 import { queueOf } from "./task.js";
@@ -16,7 +17,10 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
   async subscribe({ callbackUrl, eventTypes, deliveryMode, groupId, minIntervalSeconds, ttlSeconds }, context) {
     const call = callOf(context);
     if (callbackUrl === "") throw wrong("invalid body");
-    if (!isUrl(callbackUrl)) throw wrong("invalid callback url");
+    const url = callbackUrl.length > limits.webhookUrlBytesMax ? undefined : parseHttpUrl(callbackUrl);
+    if (url === undefined) throw wrong("invalid callback url");
+    const blocked = hostCheck(group.options)?.(url.hostname);
+    if (blocked !== undefined) throw wrong(`invalid callback url: ${blocked}`);
     const mode = deliveryMode === "" ? "fanout" : deliveryMode;
     if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw wrong("invalid deliveryMode");
     if (mode === "group" && groupId === "") throw wrong("groupId is required");
@@ -62,8 +66,4 @@ function commandsFor(call: Call, asked: readonly string[]): string[] {
 /** Each renewal writes the whole subscription again. */
 function isLong(name: string): boolean {
   return Buffer.byteLength(name) > limits.queueNameBytesMax;
-}
-
-function isUrl(text: string): boolean {
-  return text.length <= limits.webhookUrlBytesMax && parseHttpUrl(text) !== undefined;
 }

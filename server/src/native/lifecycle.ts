@@ -12,6 +12,7 @@ import { checkedJson } from "../rpc/checked-json.js";
 import { toCommand } from "../rpc/commands.js";
 import { namespaceName, readsOf, toRpcError } from "../rpc/context.js";
 import { frameWithTrace, traceparentOf, tracing } from "../tracing/carry.js";
+import { hostCheck } from "../webhooks/addresses.js";
 import { FrameReport } from "./frame-report.js";
 import { refusesJobsOf } from "./frame-room.js";
 import { Slots } from "./slots.js";
@@ -148,10 +149,16 @@ class LifecycleStream implements BidiStream {
   private async frame(request: Uint8Array, wasDelayed: boolean): Promise<void> {
     const json = checkedJson(this.call, request);
     const checked = json instanceof Promise ? await json : json;
+    const { options } = this.context;
     const report = new FrameReport(
       this.check,
       checked?.request ?? request,
-      { payloadBytesMax: this.context.options.payloadBytesMax, rest: false, checkedJson: checked },
+      {
+        payloadBytesMax: options.payloadBytesMax,
+        rest: false,
+        checkHost: hostCheck(options),
+        checkedJson: checked,
+      },
       (frame) => refusesJobsOf(this.context, this.call, frame),
     );
     if (report.refused) throw toRpcError(report.refused);

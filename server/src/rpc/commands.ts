@@ -23,6 +23,7 @@ import type { Command } from "@corvo/replica";
 import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
+import { hostCheck } from "../webhooks/addresses.js";
 import { callOf } from "./call-context.js";
 import { checkStep, submitFor } from "./changes.js";
 import { checkedJson } from "./checked-json.js";
@@ -149,6 +150,7 @@ export function validated(
   const valid = rule.validate(request, {
     payloadBytesMax: group.options.payloadBytesMax,
     rest: call.protocol === "rest",
+    checkHost: hostCheck(group.options),
     checkedJson,
   });
   if (isRefusal(valid)) throw toRpcError(valid);

@@ -21,6 +21,7 @@ import {
   tenantPrefix,
   type Wish,
 } from "../subscriptions/store.js";
+import { hostCheck } from "../webhooks/addresses.js";
 import { checkText } from "./auth-checks.js";
 
 const pageDefault = 100;
@@ -37,7 +38,7 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
   },
   async createSubscription(request, context) {
     const call = callOf(context);
-    const violation = urlViolation(request.url, "url", "INVALID_VALUE");
+    const violation = urlViolation(request.url, "url", "INVALID_VALUE", hostCheck(group.options));
     if (violation !== undefined) throw toRpcError(refusalOf(violation));
     for (const [i, queue] of request.queues.entries()) checkText(`queues[${i}]`, queue, limits.queueNameBytesMax);
     const wish: Wish = {

@@ -1,4 +1,4 @@
-import { BlockList, isIPv4, isIPv6 } from "node:net";
+import { BlockList, isIP, isIPv4, isIPv6 } from "node:net";
 
 /**
  * Networks that are not public: this machine, private and link-local ones, and those for documentation, tests and
@@ -46,6 +46,25 @@ export function isPublicAddress(address: string): boolean {
   if (!isIPv6(plain)) return false;
   const embedded = embeddedIpv4(plain);
   return embedded === undefined ? !blocked.check(plain, "ipv6") : isPublicAddress(embedded);
+}
+
+/**
+ * Returns the check for URLs in requests, or undefined if every host is allowed. It blocks hosts that are visibly private.
+ * Other names are checked when a delivery resolves them.
+ */
+export function hostCheck({ webhookAllowPrivate }: { webhookAllowPrivate: boolean }) {
+  return webhookAllowPrivate ? undefined : checkHost;
+}
+
+function checkHost(host: string): string | undefined {
+  const address = host.replace(/^\[|\]$/g, "");
+  const isPrivate = isIP(address) === 0 ? /(^|\.)localhost\.?$/.test(host) : !isPublicAddress(address);
+  return isPrivate ? privateHostText(host) : undefined;
+}
+
+/** Says why nothing is sent to a host, and how to allow it. */
+export function privateHostText(host: string): string {
+  return `${host} is an address of this machine or of a private network, which needs --webhook-allow-private`;
 }
 
 /** The IPv4 address in an IPv4-mapped one, in any notation. */

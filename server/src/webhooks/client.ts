@@ -1,7 +1,7 @@
 import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
-import { isPublicAddress } from "./addresses.js";
+import { isPublicAddress, privateHostText } from "./addresses.js";
 import { type Lookup, tenantsLookup } from "./names.js";
 
 export interface PostOptions {
@@ -30,7 +30,7 @@ const interimMax = 10;
 
 class PrivateAddress extends Error {
   constructor(address: string) {
-    super(`${address} is an address of this machine or of a private network, which needs --webhook-allow-private`);
+    super(privateHostText(address));
   }
 }
 

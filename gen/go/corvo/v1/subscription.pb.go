@@ -357,8 +357,8 @@ func (x *ListSubscriptionsResponse) GetLogIndex() uint64 {
 // A subscription to add.
 type CreateSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// URL that receives the notifications: `http://` or `https://`, at most 2,048 bytes. Nothing is sent to addresses of
-	// this machine and of private networks, unless the server was started with `--webhook-allow-private`. Required.
+	// URL that receives the notifications: `http://` or `https://`, at most 2,048 bytes. Addresses of this machine
+	// and of private networks are rejected, unless the server was started with `--webhook-allow-private`. Required.
 	Url string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
 	// Queues, at most 100 of up to 255 bytes. They need not exist. Empty: all of the namespace.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`

@@ -314,8 +314,8 @@ type SetWebhookRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// ID of the webhook to change, at most 64 bytes. Empty: creates a new one.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// URL that receives the events: `http://` or `https://`, at most 2,048 bytes. Deliveries to addresses of this machine
-	// and of private networks fail, unless the server was started with `--webhook-allow-private`. The host must be
+	// URL that receives the events: `http://` or `https://`, at most 2,048 bytes. Addresses of this machine
+	// and of private networks are rejected, unless the server was started with `--webhook-allow-private`. The host must be
 	// in ASCII (Punycode). Required.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// Types of events, at most 64. Case is ignored. `*`: all. Empty: `*`.
@@ -324,8 +324,8 @@ type SetWebhookRequest struct {
 	// it. If it starts with `whsec_`, `webhook-signature` uses the rest as base64, as in Standard Webhooks.
 	// `X-Corvo-Signature` always uses the whole text.
 	Secret *string `protobuf:"bytes,4,opt,name=secret,proto3,oneof" json:"secret,omitempty"`
-	// True: the webhook receives events. Default: false.
-	Enabled bool `protobuf:"varint,5,opt,name=enabled,proto3" json:"enabled,omitempty"`
+	// True: the webhook receives events. Absent: a new webhook is enabled, and an existing one stays as it is.
+	Enabled *bool `protobuf:"varint,5,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
 	// Maximum number of attempts per event, at most 100. 0 or less: 3.
 	RetryLimit int32 `protobuf:"varint,6,opt,name=retry_limit,json=retryLimit,proto3" json:"retry_limit,omitempty"`
 	// Only events of these queues, at most 100. Empty: all.
@@ -399,8 +399,8 @@ func (x *SetWebhookRequest) GetSecret() string {
 }
 
 func (x *SetWebhookRequest) GetEnabled() bool {
-	if x != nil {
-		return x.Enabled
+	if x != nil && x.Enabled != nil {
+		return *x.Enabled
 	}
 	return false
 }
@@ -1165,13 +1165,13 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.corvo.v1.WebhookB\x06\x8a\xb5\x18\x02\x18\x01R\bwebhooks\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x92\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa3\x03\n" +
 	"\x11SetWebhookRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x02id\x12\x1e\n" +
 	"\x03url\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\x80\x10\x98\x01\x04R\x03url\x12#\n" +
 	"\x06events\x18\x03 \x03(\tB\v\x8a\xb5\x18\ah@\xa2\x01\x02`@R\x06events\x12$\n" +
-	"\x06secret\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02H\x00R\x06secret\x88\x01\x01\x12\x18\n" +
-	"\aenabled\x18\x05 \x01(\bR\aenabled\x12.\n" +
+	"\x06secret\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02H\x00R\x06secret\x88\x01\x01\x12\x1d\n" +
+	"\aenabled\x18\x05 \x01(\bH\x01R\aenabled\x88\x01\x01\x12.\n" +
 	"\vretry_limit\x18\x06 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00\x00Y@R\n" +
 	"retryLimit\x12&\n" +
 	"\x06queues\x18\a \x03(\tB\x0e\x8a\xb5\x18\n" +
@@ -1180,7 +1180,9 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +
-	"\a_secret\"l\n" +
+	"\a_secretB\n" +
+	"\n" +
+	"\b_enabled\"l\n" +
 	"\x12SetWebhookResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x16\n" +
 	"\x02id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x16\n" +

@@ -67,6 +67,7 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
   });
   const tooLarge = settingsSizeRefusal(s, row === -1 ? owner : entities.namespace(row), row, w.pos);
   if (tooLarge !== undefined) return tooLarge;
+  const enabled = r.hasEnabled ? r.enabled : row === -1 || entities.flag(row) === 1;
   if (row === -1) {
     const id =
       r.idEnd === r.idStart
@@ -74,7 +75,7 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
         : r.buf.slice(r.idStart, r.idEnd);
     row = entities.add(EntityKind.webhook, owner, id, 0, id.length, w.buf, 0, w.pos);
   } else entities.setText(row, w.buf, 0, w.pos);
-  entities.setFlag(row, r.enabled ? 1 : 0);
+  entities.setFlag(row, enabled ? 1 : 0);
   settingChanged(s, entities.namespace(row));
   s.outbox.refresh();
   if (!s.answering) return undefined;

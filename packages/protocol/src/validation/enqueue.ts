@@ -78,7 +78,7 @@ export function inspectJob(r: EnqueueRequestReader, options: ValidationOptions):
     textViolation(buf, r.priorityStart, r.priorityEnd, limits.backoffNameBytesMax, "priority") ??
     textViolation(buf, r.uniqueKeyStart, r.uniqueKeyEnd, limits.uniqueKeyBytesMax, "unique_key") ??
     textViolation(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, limits.uniqueKeyBytesMax, "idempotency_key") ??
-    callbackUrlViolation(r) ??
+    callbackUrlViolation(r, options) ??
     tooLarge(r.uniquePeriod, limits.delayMsMax / 1000, "unique_period") ??
     tooLarge(r.maxRetries, limits.attemptsMax, "max_retries") ??
     textViolation(buf, r.retryBackoffStart, r.retryBackoffEnd, limits.backoffNameBytesMax, "retry_backoff") ??
@@ -116,11 +116,13 @@ export function inspectJob(r: EnqueueRequestReader, options: ValidationOptions):
   return fault;
 }
 
-function callbackUrlViolation({ buf, callbackUrlStart: start, callbackUrlEnd: end }: EnqueueRequestReader) {
+function callbackUrlViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
+  const { buf, callbackUrlStart: start, callbackUrlEnd: end } = r;
   if (end === start) return undefined;
+  const checkHost = r.hasEnding ? undefined : options.checkHost; // a job that has already ended sends nothing
   return (
     textViolation(buf, start, end, limits.webhookUrlBytesMax, "callback_url") ??
-    urlViolation(textOf(buf, start, end), "callback_url", "INVALID_VALUE")
+    urlViolation(textOf(buf, start, end), "callback_url", "INVALID_VALUE", checkHost)
   );
 }
 

@@ -18,6 +18,8 @@ export interface ValidationOptions {
   readonly payloadDepthMax?: number;
   /** True: the request came over REST, which has its own limits and messages. Default: false. */
   readonly rest: boolean;
+  /** Returns why the server sends no requests to a URL's host, or undefined if it does. Default: every host is allowed. */
+  readonly checkHost?: ((host: string) => string | undefined) | undefined;
   /** The JSON texts that were checked before. Default: none. */
   readonly checkedJson?: CheckedJson | undefined;
 }

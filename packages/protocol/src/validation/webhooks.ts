@@ -5,7 +5,14 @@ import type { Refusal } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { nameViolation, textViolation } from "./fields.js";
 import { urlViolation } from "./urls.js";
-import { admit, defaultOptions, type ValidRequest, type Violation, violation } from "./validate-request.js";
+import {
+  admit,
+  defaultOptions,
+  type ValidationOptions,
+  type ValidRequest,
+  type Violation,
+  violation,
+} from "./validate-request.js";
 
 const setReader = new fast.SetWebhookRequestReader();
 const deleteReader = new fast.DeleteWebhookRequestReader();
@@ -13,8 +20,8 @@ const redeliverReader = new fast.RedeliverWebhookRequestReader();
 const testReader = new fast.TestWebhookRequestReader();
 
 /** Validates the requests of WebhookService that change something. */
-export function validateSetWebhook(bytes: Uint8Array): ValidRequest | Refusal {
-  return admit(setReader, webhooks.SetWebhookRequestSchema, bytes, defaultOptions, setViolation);
+export function validateSetWebhook(bytes: Uint8Array, options = defaultOptions): ValidRequest | Refusal {
+  return admit(setReader, webhooks.SetWebhookRequestSchema, bytes, options, setViolation);
 }
 export function validateDeleteWebhook(bytes: Uint8Array): ValidRequest | Refusal {
   return admit(deleteReader, webhooks.DeleteWebhookRequestSchema, bytes, defaultOptions, namedViolation);
@@ -63,12 +70,14 @@ function eventIdsViolation(r: fast.RedeliverWebhookRequestReader): Violation | u
   return undefined;
 }
 
-function setViolation(r: fast.SetWebhookRequestReader): Violation | undefined {
+function setViolation(r: fast.SetWebhookRequestReader, options: ValidationOptions): Violation | undefined {
+  // A webhook from a time when its address was allowed can still be disabled.
+  const checkHost = r.hasEnabled && !r.enabled ? undefined : options.checkHost;
   const fault =
     textViolation(r.buf, r.idStart, r.idEnd, limits.webhookIdBytesMax, "id") ??
     (r.urlEnd === r.urlStart ? violation("INVALID_WEBHOOK", "url", "url is required") : undefined) ??
     textViolation(r.buf, r.urlStart, r.urlEnd, limits.webhookUrlBytesMax, "url") ??
-    urlViolation(textOf(r.buf, r.urlStart, r.urlEnd), "url", "INVALID_WEBHOOK") ??
+    urlViolation(textOf(r.buf, r.urlStart, r.urlEnd), "url", "INVALID_WEBHOOK", checkHost) ??
     textViolation(r.buf, r.secretStart, r.secretEnd, limits.webhookSecretBytesMax, "secret") ??
     textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
   if (fault !== undefined) return fault;

@@ -221,8 +221,8 @@ export const ListSubscriptionsResponseSchema: GenMessage<ListSubscriptionsRespon
  */
 export type CreateSubscriptionRequest = Message<"corvo.v1.CreateSubscriptionRequest"> & {
   /**
-   * URL that receives the notifications: `http://` or `https://`, at most 2,048 bytes. Nothing is sent to addresses of
-   * this machine and of private networks, unless the server was started with `--webhook-allow-private`. Required.
+   * URL that receives the notifications: `http://` or `https://`, at most 2,048 bytes. Addresses of this machine
+   * and of private networks are rejected, unless the server was started with `--webhook-allow-private`. Required.
    *
    * @generated from field: string url = 1;
    */

@@ -21,6 +21,7 @@ export class SetWebhookRequestReader extends Reader {
   secretEnd = 0;
   hasSecret = false;
   enabled = false;
+  hasEnabled = false;
   retryLimit = 0;
   queuesCount = 0;
   queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -44,6 +45,7 @@ export class SetWebhookRequestReader extends Reader {
     this.secretEnd = 0;
     this.hasSecret = false;
     this.enabled = false;
+    this.hasEnabled = false;
     this.retryLimit = 0;
     this.queuesCount = 0;
     this.generateSecret = false;
@@ -158,6 +160,7 @@ export class SetWebhookRequestReader extends Reader {
             this.enabled = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
+          this.hasEnabled = true;
           break;
         }
         case 6: {
@@ -295,7 +298,7 @@ export function encodeSetWebhookRequest(w: Writer, init: SetWebhookRequestInit):
   if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 18, init.url);
   if (init.events !== undefined) for (const one of init.events) putStringOrBytes(w, 26, one);
   if (init.secret !== undefined) putStringOrBytes(w, 34, init.secret);
-  if (init.enabled !== undefined && init.enabled) putBool(w, 40, init.enabled);
+  if (init.enabled !== undefined) putBool(w, 40, init.enabled);
   if (init.retryLimit !== undefined && init.retryLimit !== 0) putInt32(w, 48, init.retryLimit);
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 58, one);
   if (init.generateSecret !== undefined && init.generateSecret) putBool(w, 64, init.generateSecret);
