@@ -39,6 +39,27 @@ export const queueRows: readonly Row[] = [
       },
     ],
   },
+  {
+    method: "GET",
+    path: "/queues/{name}",
+    cases: [
+      {
+        what: "one queue",
+        given: aJob,
+        at: "/queues/{queue}",
+        status: 200,
+        answers: { name: "{queue}", pending: 1 },
+        ours: "Corvo 0.3 has no such call",
+      },
+      {
+        what: "unknown",
+        at: "/queues/never-used",
+        status: 404,
+        code: "NOT_FOUND",
+        error: 'queue "never-used" not found',
+      },
+    ],
+  },
   verb("pause", "paused"),
   verb("resume", "resumed"),
   verb("clear", "cleared"),

@@ -40,15 +40,28 @@ func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
 	}
 	queues := make([]QueueInfo, len(answer.Queues))
 	for i, q := range answer.Queues {
-		queues[i] = QueueInfo{
-			Name: q.Name, Paused: q.Paused, MaxConcurrency: int(q.MaxConcurrency), MaxDepth: int(q.MaxDepth),
-			Throttle: int(q.RateLimit), Window: time.Duration(q.RateWindowMs) * time.Millisecond,
-			Pending: q.Pending, Active: q.Active, Held: q.Held, Scheduled: q.Scheduled, Retrying: q.Retrying,
-			Completed: q.Completed, Dead: q.Dead, Cancelled: q.Cancelled, Failed: q.Failed,
-			CreatedAt: timeOf(q.CreatedAt), OldestPendingAt: timeOf(q.OldestPendingAt),
-		}
+		queues[i] = queueInfo(q)
 	}
 	return queues, nil
+}
+
+// Queue returns one queue with its settings and counters. It fails with [NotFound] if the queue does not exist.
+func (c *Client) Queue(ctx context.Context, name string) (QueueInfo, error) {
+	answer, err := call(ctx, c, c.rpc.queues.GetQueue, &corvov1.GetQueueRequest{Name: name})
+	if err != nil {
+		return QueueInfo{}, err
+	}
+	return queueInfo(answer.Queue), nil
+}
+
+func queueInfo(q *corvov1.Queue) QueueInfo {
+	return QueueInfo{
+		Name: q.Name, Paused: q.Paused, MaxConcurrency: int(q.MaxConcurrency), MaxDepth: int(q.MaxDepth),
+		Throttle: int(q.RateLimit), Window: time.Duration(q.RateWindowMs) * time.Millisecond,
+		Pending: q.Pending, Active: q.Active, Held: q.Held, Scheduled: q.Scheduled, Retrying: q.Retrying,
+		Completed: q.Completed, Dead: q.Dead, Cancelled: q.Cancelled, Failed: q.Failed,
+		CreatedAt: timeOf(q.CreatedAt), OldestPendingAt: timeOf(q.OldestPendingAt),
+	}
 }
 
 // PauseQueue stops handing out jobs of a queue. Adding and finishing jobs goes on.

@@ -152,6 +152,7 @@ async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) ->
     await client.set_throttle(queue, 5, timedelta(seconds=1))
     await client.set_concurrency(queue, 3)
     (info,) = [one for one in await client.queues() if one.name == queue]
+    assert await client.queue(queue) == info
     assert (info.pending, info.max_concurrency, info.throttle and info.throttle.window) == (1, 3, 1)
     (job,) = await client.fetch([queue])
     assert (job.payload, job.revision_note) == (2, "two, please")

@@ -259,7 +259,7 @@ test("the same request id takes effect once", async () => {
     await client.enqueue("once", 1, { requestId: "x" }),
   ];
   expect(twice[0]).toEqual(twice[1]);
-  expect((await client.queues()).find(({ name }) => name === "once")).toMatchObject({ pending: 1 });
+  expect(await client.queue("once")).toMatchObject({ pending: 1 });
 });
 
 test("a fetch waits as long as it is told, and wakes with the job", { timeout: 50_000 }, async () => {

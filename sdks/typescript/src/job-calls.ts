@@ -98,6 +98,10 @@ export class JobCalls extends WorkCalls {
   async queues(options: CallOptions = {}): Promise<QueueInfo[]> {
     return (await this.repeat(options, (o) => this.rpc.queues.listQueues({}, o))).queues.map(queueInfo);
   }
+  /** Returns one queue with its settings and counters. Fails with `NOT_FOUND` if it does not exist. */
+  async queue(name: string, options: CallOptions = {}): Promise<QueueInfo> {
+    return queueInfo((await this.repeat(options, (o) => this.rpc.queues.getQueue({ name }, o))).queue!);
+  }
   /** Hands out no more jobs of a queue; adding and finishing go on. */
   async pauseQueue(name: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.pauseQueue({ name, requestId }, o));

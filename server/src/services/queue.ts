@@ -3,7 +3,7 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import type { QueueActivity } from "@corvo/engine";
 import { ListQueuesResponseSchema, QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { Verb } from "@corvo/protocol";
-import type { Call } from "@corvo/transport";
+import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
@@ -25,6 +25,14 @@ export const queueService = (group: Group): ServiceImpl<typeof QueueService> => 
     setThrottle: Verb.SET_THROTTLE,
     removeThrottle: Verb.REMOVE_THROTTLE,
   }),
+  getQueue({ name, trend }, context) {
+    const call = callOf(context);
+    return longRead(group, call, async (read) => {
+      const [row] = queueRows(group, call, await workersByQueue(group, call, read), trend, name);
+      if (row === undefined) throw refused("NOT_FOUND", `queue "${name}" not found`, { field: "name" });
+      return { queue: queueMessage(row) };
+    });
+  },
   listQueues({ trend }, context) {
     const call = callOf(context);
     return longRead(group, call, async (read) => {
@@ -49,17 +57,18 @@ export interface QueueRow extends QueueActivity {
   trend: number[];
 }
 
-/** The queues of the caller, in any order. A namespace can have 10,000. `workers`: see workersByQueue. */
+/** The queues of the caller in any order, or `only` the one with that name. A namespace can have 10,000. `workers`: see workersByQueue. */
 export function* queueRows(
   group: Group,
   call: Call,
   workers: ReadonlyMap<string, number>,
   withTrend: boolean,
+  only?: string,
 ): Generator<QueueRow> {
   const { waiters } = group.replica;
   const reads = readsOf(group, call);
   const nowMs = group.clock.nowMs();
-  for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name)))
+  for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name), only))
     yield {
       ...queue,
       workers: workers.get(queue.name) ?? 0,

@@ -84,6 +84,7 @@ export const examples = {
   MoveJob: done("moved", { queue: "mail-slow" }),
   DeleteJob: done("deleted"),
   ListQueues: { response: [queue] },
+  GetQueue: { response: queue },
   PauseQueue: done("paused"),
   ResumeQueue: done("resumed"),
   DrainQueue: done("draining"),

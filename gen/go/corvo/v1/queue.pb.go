@@ -74,7 +74,7 @@ type Queue struct {
 	Workers int32 `protobuf:"varint,153,opt,name=workers,proto3" json:"workers,omitempty"`
 	// Why the next job does not start, as ExplainJob reports it, but without jobs and workers. Absent: nothing blocks it.
 	Why *ExplainReason `protobuf:"bytes,154,opt,name=why,proto3" json:"why,omitempty"`
-	// Pending jobs at the start of each of the last 30 minutes, oldest first. Only with `ListQueuesRequest.trend`, and
+	// Pending jobs at the start of each of the last 30 minutes, oldest first. Only if the request sets `trend`, and
 	// from LiveService.
 	Trend         []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -383,6 +383,125 @@ func (x *ListQueuesResponse) GetLogIndex() uint64 {
 }
 
 // Identifies the queue.
+type GetQueueRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the queue, 1 to 255 bytes.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// True: returns `trend`. Default: false.
+	Trend bool `protobuf:"varint,100,opt,name=trend,proto3" json:"trend,omitempty"`
+	// Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetQueueRequest) Reset() {
+	*x = GetQueueRequest{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetQueueRequest) ProtoMessage() {}
+
+func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetQueueRequest.ProtoReflect.Descriptor instead.
+func (*GetQueueRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GetQueueRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GetQueueRequest) GetTrend() bool {
+	if x != nil {
+		return x.Trend
+	}
+	return false
+}
+
+func (x *GetQueueRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// One queue.
+type GetQueueResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue.
+	Queue *Queue `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Log index of the state that was read.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetQueueResponse) Reset() {
+	*x = GetQueueResponse{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetQueueResponse) ProtoMessage() {}
+
+func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetQueueResponse.ProtoReflect.Descriptor instead.
+func (*GetQueueResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *GetQueueResponse) GetQueue() *Queue {
+	if x != nil {
+		return x.Queue
+	}
+	return nil
+}
+
+func (x *GetQueueResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// Identifies the queue.
 type PauseQueueRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the queue, 1 to 255 bytes.
@@ -400,7 +519,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -412,7 +531,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -425,7 +544,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PauseQueueRequest) GetName() string {
@@ -467,7 +586,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -479,7 +598,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -492,7 +611,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PauseQueueResponse) GetStatus() string {
@@ -518,7 +637,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -530,7 +649,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -543,7 +662,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ResumeQueueRequest) GetName() string {
@@ -578,7 +697,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +709,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +722,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ResumeQueueResponse) GetStatus() string {
@@ -629,7 +748,7 @@ type DrainQueueRequest struct {
 
 func (x *DrainQueueRequest) Reset() {
 	*x = DrainQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -641,7 +760,7 @@ func (x *DrainQueueRequest) String() string {
 func (*DrainQueueRequest) ProtoMessage() {}
 
 func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -654,7 +773,7 @@ func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueRequest.ProtoReflect.Descriptor instead.
 func (*DrainQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DrainQueueRequest) GetName() string {
@@ -689,7 +808,7 @@ type DrainQueueResponse struct {
 
 func (x *DrainQueueResponse) Reset() {
 	*x = DrainQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -701,7 +820,7 @@ func (x *DrainQueueResponse) String() string {
 func (*DrainQueueResponse) ProtoMessage() {}
 
 func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -714,7 +833,7 @@ func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueResponse.ProtoReflect.Descriptor instead.
 func (*DrainQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DrainQueueResponse) GetStatus() string {
@@ -740,7 +859,7 @@ type ClearQueueRequest struct {
 
 func (x *ClearQueueRequest) Reset() {
 	*x = ClearQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -752,7 +871,7 @@ func (x *ClearQueueRequest) String() string {
 func (*ClearQueueRequest) ProtoMessage() {}
 
 func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -765,7 +884,7 @@ func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueRequest.ProtoReflect.Descriptor instead.
 func (*ClearQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ClearQueueRequest) GetName() string {
@@ -800,7 +919,7 @@ type ClearQueueResponse struct {
 
 func (x *ClearQueueResponse) Reset() {
 	*x = ClearQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +931,7 @@ func (x *ClearQueueResponse) String() string {
 func (*ClearQueueResponse) ProtoMessage() {}
 
 func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +944,7 @@ func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueResponse.ProtoReflect.Descriptor instead.
 func (*ClearQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ClearQueueResponse) GetStatus() string {
@@ -851,7 +970,7 @@ type DestroyQueueRequest struct {
 
 func (x *DestroyQueueRequest) Reset() {
 	*x = DestroyQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +982,7 @@ func (x *DestroyQueueRequest) String() string {
 func (*DestroyQueueRequest) ProtoMessage() {}
 
 func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +995,7 @@ func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueRequest.ProtoReflect.Descriptor instead.
 func (*DestroyQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DestroyQueueRequest) GetName() string {
@@ -911,7 +1030,7 @@ type DestroyQueueResponse struct {
 
 func (x *DestroyQueueResponse) Reset() {
 	*x = DestroyQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +1042,7 @@ func (x *DestroyQueueResponse) String() string {
 func (*DestroyQueueResponse) ProtoMessage() {}
 
 func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +1055,7 @@ func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueResponse.ProtoReflect.Descriptor instead.
 func (*DestroyQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DestroyQueueResponse) GetStatus() string {
@@ -964,7 +1083,7 @@ type SetConcurrencyRequest struct {
 
 func (x *SetConcurrencyRequest) Reset() {
 	*x = SetConcurrencyRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1095,7 @@ func (x *SetConcurrencyRequest) String() string {
 func (*SetConcurrencyRequest) ProtoMessage() {}
 
 func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1108,7 @@ func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyRequest.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetConcurrencyRequest) GetName() string {
@@ -1031,7 +1150,7 @@ type SetConcurrencyResponse struct {
 
 func (x *SetConcurrencyResponse) Reset() {
 	*x = SetConcurrencyResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1162,7 @@ func (x *SetConcurrencyResponse) String() string {
 func (*SetConcurrencyResponse) ProtoMessage() {}
 
 func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1175,7 @@ func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyResponse.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetConcurrencyResponse) GetStatus() string {
@@ -1084,7 +1203,7 @@ type SetDepthLimitRequest struct {
 
 func (x *SetDepthLimitRequest) Reset() {
 	*x = SetDepthLimitRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1215,7 @@ func (x *SetDepthLimitRequest) String() string {
 func (*SetDepthLimitRequest) ProtoMessage() {}
 
 func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1228,7 @@ func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetDepthLimitRequest) GetName() string {
@@ -1151,7 +1270,7 @@ type SetDepthLimitResponse struct {
 
 func (x *SetDepthLimitResponse) Reset() {
 	*x = SetDepthLimitResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1282,7 @@ func (x *SetDepthLimitResponse) String() string {
 func (*SetDepthLimitResponse) ProtoMessage() {}
 
 func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1295,7 @@ func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetDepthLimitResponse) GetStatus() string {
@@ -1206,7 +1325,7 @@ type SetThrottleRequest struct {
 
 func (x *SetThrottleRequest) Reset() {
 	*x = SetThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1337,7 @@ func (x *SetThrottleRequest) String() string {
 func (*SetThrottleRequest) ProtoMessage() {}
 
 func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1350,7 @@ func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleRequest.ProtoReflect.Descriptor instead.
 func (*SetThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetThrottleRequest) GetName() string {
@@ -1280,7 +1399,7 @@ type SetThrottleResponse struct {
 
 func (x *SetThrottleResponse) Reset() {
 	*x = SetThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1411,7 @@ func (x *SetThrottleResponse) String() string {
 func (*SetThrottleResponse) ProtoMessage() {}
 
 func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1424,7 @@ func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleResponse.ProtoReflect.Descriptor instead.
 func (*SetThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetThrottleResponse) GetStatus() string {
@@ -1331,7 +1450,7 @@ type RemoveThrottleRequest struct {
 
 func (x *RemoveThrottleRequest) Reset() {
 	*x = RemoveThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1462,7 @@ func (x *RemoveThrottleRequest) String() string {
 func (*RemoveThrottleRequest) ProtoMessage() {}
 
 func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1475,7 @@ func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleRequest.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveThrottleRequest) GetName() string {
@@ -1391,7 +1510,7 @@ type RemoveThrottleResponse struct {
 
 func (x *RemoveThrottleResponse) Reset() {
 	*x = RemoveThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1403,7 +1522,7 @@ func (x *RemoveThrottleResponse) String() string {
 func (*RemoveThrottleResponse) ProtoMessage() {}
 
 func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1416,7 +1535,7 @@ func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleResponse.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveThrottleResponse) GetStatus() string {
@@ -1463,6 +1582,13 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"k\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x0f.corvo.v1.QueueB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"f\n" +
+	"\x0fGetQueueRequest\x12\x1f\n" +
+	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12\x14\n" +
+	"\x05trend\x18d \x01(\bR\x05trend\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"_\n" +
+	"\x10GetQueueResponse\x12%\n" +
+	"\x05queue\x18\x01 \x01(\v2\x0f.corvo.v1.QueueR\x05queue\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa9\x01\n" +
 	"\x11PauseQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
@@ -1531,11 +1657,13 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xae\f\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xb1\r\n" +
 	"\fQueueService\x12\x80\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"7\xa2\xb5\x18\x12\n" +
-	"\x06queues\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18b\x06queues\x12\x0e/api/v1/queues\x90\x02\x01\x12\x99\x01\n" +
+	"\x06queues\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18b\x06queues\x12\x0e/api/v1/queues\x90\x02\x01\x12\x80\x01\n" +
+	"\bGetQueue\x12\x19.corvo.v1.GetQueueRequest\x1a\x1a.corvo.v1.GetQueueResponse\"=\xa2\xb5\x18\x12\n" +
+	"\x06queues\x12\x04read\x18\x03 \x02\x82\xd3\xe4\x93\x02\x1eb\x05queue\x12\x15/api/v1/queues/{name}\x90\x02\x01\x12\x99\x01\n" +
 	"\n" +
 	"PauseQueue\x12\x1b.corvo.v1.PauseQueueRequest\x1a\x1c.corvo.v1.PauseQueueResponse\"P\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05pause\x18\x06 \x02\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/pause\x12\x9c\x01\n" +
@@ -1570,62 +1698,67 @@ func file_corvo_v1_queue_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_queue_proto_rawDescData
 }
 
-var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_corvo_v1_queue_proto_goTypes = []any{
 	(*Queue)(nil),                  // 0: corvo.v1.Queue
 	(*ListQueuesRequest)(nil),      // 1: corvo.v1.ListQueuesRequest
 	(*ListQueuesResponse)(nil),     // 2: corvo.v1.ListQueuesResponse
-	(*PauseQueueRequest)(nil),      // 3: corvo.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),     // 4: corvo.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),     // 5: corvo.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),    // 6: corvo.v1.ResumeQueueResponse
-	(*DrainQueueRequest)(nil),      // 7: corvo.v1.DrainQueueRequest
-	(*DrainQueueResponse)(nil),     // 8: corvo.v1.DrainQueueResponse
-	(*ClearQueueRequest)(nil),      // 9: corvo.v1.ClearQueueRequest
-	(*ClearQueueResponse)(nil),     // 10: corvo.v1.ClearQueueResponse
-	(*DestroyQueueRequest)(nil),    // 11: corvo.v1.DestroyQueueRequest
-	(*DestroyQueueResponse)(nil),   // 12: corvo.v1.DestroyQueueResponse
-	(*SetConcurrencyRequest)(nil),  // 13: corvo.v1.SetConcurrencyRequest
-	(*SetConcurrencyResponse)(nil), // 14: corvo.v1.SetConcurrencyResponse
-	(*SetDepthLimitRequest)(nil),   // 15: corvo.v1.SetDepthLimitRequest
-	(*SetDepthLimitResponse)(nil),  // 16: corvo.v1.SetDepthLimitResponse
-	(*SetThrottleRequest)(nil),     // 17: corvo.v1.SetThrottleRequest
-	(*SetThrottleResponse)(nil),    // 18: corvo.v1.SetThrottleResponse
-	(*RemoveThrottleRequest)(nil),  // 19: corvo.v1.RemoveThrottleRequest
-	(*RemoveThrottleResponse)(nil), // 20: corvo.v1.RemoveThrottleResponse
-	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
-	(*ExplainReason)(nil),          // 22: corvo.v1.ExplainReason
+	(*GetQueueRequest)(nil),        // 3: corvo.v1.GetQueueRequest
+	(*GetQueueResponse)(nil),       // 4: corvo.v1.GetQueueResponse
+	(*PauseQueueRequest)(nil),      // 5: corvo.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),     // 6: corvo.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),     // 7: corvo.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),    // 8: corvo.v1.ResumeQueueResponse
+	(*DrainQueueRequest)(nil),      // 9: corvo.v1.DrainQueueRequest
+	(*DrainQueueResponse)(nil),     // 10: corvo.v1.DrainQueueResponse
+	(*ClearQueueRequest)(nil),      // 11: corvo.v1.ClearQueueRequest
+	(*ClearQueueResponse)(nil),     // 12: corvo.v1.ClearQueueResponse
+	(*DestroyQueueRequest)(nil),    // 13: corvo.v1.DestroyQueueRequest
+	(*DestroyQueueResponse)(nil),   // 14: corvo.v1.DestroyQueueResponse
+	(*SetConcurrencyRequest)(nil),  // 15: corvo.v1.SetConcurrencyRequest
+	(*SetConcurrencyResponse)(nil), // 16: corvo.v1.SetConcurrencyResponse
+	(*SetDepthLimitRequest)(nil),   // 17: corvo.v1.SetDepthLimitRequest
+	(*SetDepthLimitResponse)(nil),  // 18: corvo.v1.SetDepthLimitResponse
+	(*SetThrottleRequest)(nil),     // 19: corvo.v1.SetThrottleRequest
+	(*SetThrottleResponse)(nil),    // 20: corvo.v1.SetThrottleResponse
+	(*RemoveThrottleRequest)(nil),  // 21: corvo.v1.RemoveThrottleRequest
+	(*RemoveThrottleResponse)(nil), // 22: corvo.v1.RemoveThrottleResponse
+	(*timestamppb.Timestamp)(nil),  // 23: google.protobuf.Timestamp
+	(*ExplainReason)(nil),          // 24: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
-	21, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
-	21, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	22, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	23, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
+	23, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
+	24, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
 	0,  // 3: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
-	1,  // 4: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
-	3,  // 5: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
-	5,  // 6: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
-	7,  // 7: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
-	9,  // 8: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
-	11, // 9: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
-	13, // 10: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
-	15, // 11: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
-	17, // 12: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
-	19, // 13: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	2,  // 14: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	4,  // 15: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	6,  // 16: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	8,  // 17: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	10, // 18: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	12, // 19: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	14, // 20: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	16, // 21: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	18, // 22: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	20, // 23: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	14, // [14:24] is the sub-list for method output_type
-	4,  // [4:14] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	0,  // 4: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
+	1,  // 5: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
+	3,  // 6: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
+	5,  // 7: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
+	7,  // 8: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
+	9,  // 9: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
+	11, // 10: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
+	13, // 11: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
+	15, // 12: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
+	17, // 13: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
+	19, // 14: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
+	21, // 15: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
+	2,  // 16: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	4,  // 17: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
+	6,  // 18: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	8,  // 19: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	10, // 20: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	12, // 21: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	14, // 22: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	16, // 23: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	18, // 24: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	20, // 25: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	22, // 26: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	16, // [16:27] is the sub-list for method output_type
+	5,  // [5:16] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_queue_proto_init() }
@@ -1640,7 +1773,7 @@ func file_corvo_v1_queue_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_queue_proto_rawDesc), len(file_corvo_v1_queue_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

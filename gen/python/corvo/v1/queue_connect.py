@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, DestroyQueueRequest, DestroyQueueResponse, DrainQueueRequest, DrainQueueResponse, ListQueuesRequest, ListQueuesResponse, PauseQueueRequest, PauseQueueResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
+from .queue_pb2 import ClearQueueRequest, ClearQueueResponse, DestroyQueueRequest, DestroyQueueResponse, DrainQueueRequest, DrainQueueResponse, GetQueueRequest, GetQueueResponse, ListQueuesRequest, ListQueuesResponse, PauseQueueRequest, PauseQueueResponse, RemoveThrottleRequest, RemoveThrottleResponse, ResumeQueueRequest, ResumeQueueResponse, SetConcurrencyRequest, SetConcurrencyResponse, SetDepthLimitRequest, SetDepthLimitResponse, SetThrottleRequest, SetThrottleResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -44,6 +44,12 @@ class QueueService(Protocol):
     async def list_queues(self, request: ListQueuesRequest, ctx: RequestContext[ListQueuesRequest, ListQueuesResponse], /) -> ListQueuesResponse:
         """
         Returns all queues, sorted by name.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def get_queue(self, request: GetQueueRequest, ctx: RequestContext[GetQueueRequest, GetQueueResponse], /) -> GetQueueResponse:
+        """
+        Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -127,6 +133,17 @@ class QueueServiceASGIApplication(ConnectASGIApplication[QueueService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.list_queues,
+                ),
+                "/corvo.v1.QueueService/GetQueue": Endpoint.unary(
+                    method=MethodInfo(
+                        name="GetQueue",
+                        service_name="corvo.v1.QueueService",
+                        input=GetQueueRequest,
+                        output=GetQueueResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.get_queue,
                 ),
                 "/corvo.v1.QueueService/PauseQueue": Endpoint.unary(
                     method=MethodInfo(
@@ -286,6 +303,31 @@ class QueueServiceClient(ConnectClient):
                 service_name="corvo.v1.QueueService",
                 input=ListQueuesRequest,
                 output=ListQueuesResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def get_queue(
+        self,
+        request: GetQueueRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> GetQueueResponse:
+        """
+        Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetQueue",
+                service_name="corvo.v1.QueueService",
+                input=GetQueueRequest,
+                output=GetQueueResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),
@@ -513,6 +555,12 @@ class QueueServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def get_queue(self, request: GetQueueRequest, ctx: RequestContext[GetQueueRequest, GetQueueResponse], /) -> GetQueueResponse:
+        """
+        Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def pause_queue(self, request: PauseQueueRequest, ctx: RequestContext[PauseQueueRequest, PauseQueueResponse], /) -> PauseQueueResponse:
         """
         Pauses a queue: workers get no jobs from it. Enqueues, acks and timers continue. Creates the queue if needed.
@@ -591,6 +639,17 @@ class QueueServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.list_queues,
+                ),
+                "/corvo.v1.QueueService/GetQueue": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="GetQueue",
+                        service_name="corvo.v1.QueueService",
+                        input=GetQueueRequest,
+                        output=GetQueueResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.get_queue,
                 ),
                 "/corvo.v1.QueueService/PauseQueue": EndpointSync.unary(
                     method=MethodInfo(
@@ -750,6 +809,31 @@ class QueueServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.QueueService",
                 input=ListQueuesRequest,
                 output=ListQueuesResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def get_queue(
+        self,
+        request: GetQueueRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> GetQueueResponse:
+        """
+        Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetQueue",
+                service_name="corvo.v1.QueueService",
+                input=GetQueueRequest,
+                output=GetQueueResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

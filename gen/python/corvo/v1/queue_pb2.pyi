@@ -78,6 +78,24 @@ class ListQueuesResponse(_message.Message):
     log_index: int
     def __init__(self, queues: _Optional[_Iterable[_Union[Queue, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
+class GetQueueRequest(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TREND_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    trend: bool
+    min_index: int
+    def __init__(self, name: _Optional[str] = ..., trend: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class GetQueueResponse(_message.Message):
+    __slots__ = ()
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    queue: Queue
+    log_index: int
+    def __init__(self, queue: _Optional[_Union[Queue, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
 class PauseQueueRequest(_message.Message):
     __slots__ = ()
     NAME_FIELD_NUMBER: _ClassVar[int]

@@ -40,6 +40,11 @@ class QueueServiceStub:
                 request_serializer=corvo_dot_v1_dot_queue__pb2.ListQueuesRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_queue__pb2.ListQueuesResponse.FromString,
                 _registered_method=True)
+        self.GetQueue = channel.unary_unary(
+                '/corvo.v1.QueueService/GetQueue',
+                request_serializer=corvo_dot_v1_dot_queue__pb2.GetQueueRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_queue__pb2.GetQueueResponse.FromString,
+                _registered_method=True)
         self.PauseQueue = channel.unary_unary(
                 '/corvo.v1.QueueService/PauseQueue',
                 request_serializer=corvo_dot_v1_dot_queue__pb2.PauseQueueRequest.SerializeToString,
@@ -93,6 +98,13 @@ class QueueServiceServicer:
 
     def ListQueues(self, request, context):
         """Returns all queues, sorted by name.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetQueue(self, request, context):
+        """Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -171,6 +183,11 @@ def add_QueueServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_queue__pb2.ListQueuesRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_queue__pb2.ListQueuesResponse.SerializeToString,
             ),
+            'GetQueue': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetQueue,
+                    request_deserializer=corvo_dot_v1_dot_queue__pb2.GetQueueRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_queue__pb2.GetQueueResponse.SerializeToString,
+            ),
             'PauseQueue': grpc.unary_unary_rpc_method_handler(
                     servicer.PauseQueue,
                     request_deserializer=corvo_dot_v1_dot_queue__pb2.PauseQueueRequest.FromString,
@@ -245,6 +262,33 @@ class QueueService:
             '/corvo.v1.QueueService/ListQueues',
             corvo_dot_v1_dot_queue__pb2.ListQueuesRequest.SerializeToString,
             corvo_dot_v1_dot_queue__pb2.ListQueuesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetQueue(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.QueueService/GetQueue',
+            corvo_dot_v1_dot_queue__pb2.GetQueueRequest.SerializeToString,
+            corvo_dot_v1_dot_queue__pb2.GetQueueResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -80,10 +80,11 @@ export class QueueReads extends EntityReads {
   }
   /**
    * The same with what happens in them now, in any order. `fetchWaits`: true if a fetch is waiting for the queue with
-   * this full name.
+   * this full name. With `name`, returns only that queue, if it exists.
    */
-  queueActivity(nowMs: number, fetchWaits: (queue: string) => boolean): Iterable<QueueActivity> {
-    return queueActivity(this.state, this.tenant, nowMs, fetchWaits);
+  queueActivity(nowMs: number, fetchWaits: (queue: string) => boolean, name?: string): Iterable<QueueActivity> {
+    const only = name === undefined ? undefined : [this.queueNamed(name) ?? []].flat();
+    return queueActivity(this.state, this.tenant, nowMs, fetchWaits, only);
   }
   /** Pending jobs of a queue by priority, the highest first. Undefined: the queue does not exist. */
   pendingByPriority(queue: string): number[] | undefined {

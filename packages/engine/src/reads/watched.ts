@@ -31,8 +31,9 @@ export function* queueActivity(
   tenant: Tenant,
   nowMs: number,
   fetchWaits: (queue: string) => boolean,
+  queues: Iterable<Queue> = s.queues.bySerial.values(),
 ): Generator<QueueActivity> {
-  for (const queue of s.queues.bySerial.values()) {
+  for (const queue of queues) {
     if (!reaches(tenant, queue)) continue;
     const rate = (kind: keyof Rates): number => (queue.wasActive ? rounded(queue.activity[kind].perSecond(nowMs)) : 0);
     yield {

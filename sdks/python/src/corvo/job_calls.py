@@ -134,6 +134,13 @@ class JobCalls(WorkCalls):
         )
         return [queue_info(one) for one in answer.queues]
 
+    async def queue(self, queue: str) -> QueueInfo:
+        """Returns one queue with its settings and counters. Raises `NotFoundError` if it does not exist."""
+        answer = await self._connection.call(
+            "QueueService/GetQueue", queues.GetQueueRequest(name=queue), queues.GetQueueResponse
+        )
+        return queue_info(answer.queue)
+
     async def pause_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """No job of the queue starts any more. Adding and finishing go on."""
         await self._change(

@@ -285,6 +285,7 @@ class SyncClient(Sync):
     set_priority = blocking(Client.set_priority)
     delete = blocking(Client.delete)
     queues = blocking(Client.queues)
+    queue = blocking(Client.queue)
     pause_queue = blocking(Client.pause_queue)
     resume_queue = blocking(Client.resume_queue)
     drain_queue = blocking(Client.drain_queue)

@@ -37,6 +37,8 @@ const (
 const (
 	// QueueServiceListQueuesProcedure is the fully-qualified name of the QueueService's ListQueues RPC.
 	QueueServiceListQueuesProcedure = "/corvo.v1.QueueService/ListQueues"
+	// QueueServiceGetQueueProcedure is the fully-qualified name of the QueueService's GetQueue RPC.
+	QueueServiceGetQueueProcedure = "/corvo.v1.QueueService/GetQueue"
 	// QueueServicePauseQueueProcedure is the fully-qualified name of the QueueService's PauseQueue RPC.
 	QueueServicePauseQueueProcedure = "/corvo.v1.QueueService/PauseQueue"
 	// QueueServiceResumeQueueProcedure is the fully-qualified name of the QueueService's ResumeQueue
@@ -67,6 +69,8 @@ const (
 type QueueServiceClient interface {
 	// Returns all queues, sorted by name.
 	ListQueues(context.Context, *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error)
+	// Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
 	// Pauses a queue: workers get no jobs from it. Enqueues, acks and timers continue. Creates the queue if needed.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
 	// Resumes a paused queue.
@@ -104,6 +108,13 @@ func NewQueueServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			httpClient,
 			baseURL+QueueServiceListQueuesProcedure,
 			connect.WithSchema(queueServiceMethods.ByName("ListQueues")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		getQueue: connect.NewClient[v1.GetQueueRequest, v1.GetQueueResponse](
+			httpClient,
+			baseURL+QueueServiceGetQueueProcedure,
+			connect.WithSchema(queueServiceMethods.ByName("GetQueue")),
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
@@ -167,6 +178,7 @@ func NewQueueServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 // queueServiceClient implements QueueServiceClient.
 type queueServiceClient struct {
 	listQueues     *connect.Client[v1.ListQueuesRequest, v1.ListQueuesResponse]
+	getQueue       *connect.Client[v1.GetQueueRequest, v1.GetQueueResponse]
 	pauseQueue     *connect.Client[v1.PauseQueueRequest, v1.PauseQueueResponse]
 	resumeQueue    *connect.Client[v1.ResumeQueueRequest, v1.ResumeQueueResponse]
 	drainQueue     *connect.Client[v1.DrainQueueRequest, v1.DrainQueueResponse]
@@ -181,6 +193,11 @@ type queueServiceClient struct {
 // ListQueues calls corvo.v1.QueueService.ListQueues.
 func (c *queueServiceClient) ListQueues(ctx context.Context, req *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error) {
 	return c.listQueues.CallUnary(ctx, req)
+}
+
+// GetQueue calls corvo.v1.QueueService.GetQueue.
+func (c *queueServiceClient) GetQueue(ctx context.Context, req *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error) {
+	return c.getQueue.CallUnary(ctx, req)
 }
 
 // PauseQueue calls corvo.v1.QueueService.PauseQueue.
@@ -232,6 +249,8 @@ func (c *queueServiceClient) RemoveThrottle(ctx context.Context, req *connect.Re
 type QueueServiceHandler interface {
 	// Returns all queues, sorted by name.
 	ListQueues(context.Context, *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error)
+	// Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
 	// Pauses a queue: workers get no jobs from it. Enqueues, acks and timers continue. Creates the queue if needed.
 	PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error)
 	// Resumes a paused queue.
@@ -265,6 +284,13 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 		QueueServiceListQueuesProcedure,
 		svc.ListQueues,
 		connect.WithSchema(queueServiceMethods.ByName("ListQueues")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	queueServiceGetQueueHandler := connect.NewUnaryHandler(
+		QueueServiceGetQueueProcedure,
+		svc.GetQueue,
+		connect.WithSchema(queueServiceMethods.ByName("GetQueue")),
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
@@ -326,6 +352,8 @@ func NewQueueServiceHandler(svc QueueServiceHandler, opts ...connect.HandlerOpti
 		switch r.URL.Path {
 		case QueueServiceListQueuesProcedure:
 			queueServiceListQueuesHandler.ServeHTTP(w, r)
+		case QueueServiceGetQueueProcedure:
+			queueServiceGetQueueHandler.ServeHTTP(w, r)
 		case QueueServicePauseQueueProcedure:
 			queueServicePauseQueueHandler.ServeHTTP(w, r)
 		case QueueServiceResumeQueueProcedure:
@@ -355,6 +383,10 @@ type UnimplementedQueueServiceHandler struct{}
 
 func (UnimplementedQueueServiceHandler) ListQueues(context.Context, *connect.Request[v1.ListQueuesRequest]) (*connect.Response[v1.ListQueuesResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.ListQueues is not implemented"))
+}
+
+func (UnimplementedQueueServiceHandler) GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.QueueService.GetQueue is not implemented"))
 }
 
 func (UnimplementedQueueServiceHandler) PauseQueue(context.Context, *connect.Request[v1.PauseQueueRequest]) (*connect.Response[v1.PauseQueueResponse], error) {

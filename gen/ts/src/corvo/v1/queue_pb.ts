@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/queue.proto.
  */
 export const file_corvo_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEi/QQKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDIjYKEUxpc3RRdWV1ZXNSZXF1ZXN0Eg0KBXRyZW5kGGQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQiWQoSTGlzdFF1ZXVlc1Jlc3BvbnNlEicKBnF1ZXVlcxgBIAMoCzIPLmNvcnZvLnYxLlF1ZXVlQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoQBChFQYXVzZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKElBhdXNlUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJsChJSZXN1bWVRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1Jlc3VtZVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiawoRRHJhaW5RdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIiwKEkRyYWluUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJrChFDbGVhclF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSQ2xlYXJRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIm0KE0Rlc3Ryb3lRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFERlc3Ryb3lRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIosBChVTZXRDb25jdXJyZW5jeVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAACAhC5BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRDb25jdXJyZW5jeVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIooBChRTZXREZXB0aExpbWl0UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAGXNzUESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi8KFVNldERlcHRoTGltaXRSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKNAgoSU2V0VGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEkoKBHJhdGUYAiABKAVCPIq1GDhxAAAAAAAA8D95AAAAAICELkGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRJTCgl3aW5kb3dfbXMYAyABKAVCQIq1GDwyAm1zcQAAAAAAAPA/eQAAAABwmZRBqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1NldFRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEibwoVUmVtb3ZlVGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZSZW1vdmVUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBMq4MCgxRdWV1ZVNlcnZpY2USgAEKCkxpc3RRdWV1ZXMSGy5jb3J2by52MS5MaXN0UXVldWVzUmVxdWVzdBocLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXNwb25zZSI3kAIBorUYEgoGcXVldWVzEgRyZWFkGAMgBILT5JMCGGIGcXVldWVzEg4vYXBpL3YxL3F1ZXVlcxKZAQoKUGF1c2VRdWV1ZRIbLmNvcnZvLnYxLlBhdXNlUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuUGF1c2VRdWV1ZVJlc3BvbnNlIlCStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVwYXVzZRgGIAKC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9wYXVzZRKcAQoLUmVzdW1lUXVldWUSHC5jb3J2by52MS5SZXN1bWVRdWV1ZVJlcXVlc3QaHS5jb3J2by52MS5SZXN1bWVRdWV1ZVJlc3BvbnNlIlCStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGcmVzdW1lGAYgAoLT5JMCIToBKiIcL2FwaS92MS9xdWV1ZXMve25hbWV9L3Jlc3VtZRKXAQoKRHJhaW5RdWV1ZRIbLmNvcnZvLnYxLkRyYWluUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuRHJhaW5RdWV1ZVJlc3BvbnNlIk6StRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFZHJhaW4YBiACgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZHJhaW4SlwEKCkNsZWFyUXVldWUSGy5jb3J2by52MS5DbGVhclF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkNsZWFyUXVldWVSZXNwb25zZSJOkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBWNsZWFyGAYgAoLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2NsZWFyEpUBCgxEZXN0cm95UXVldWUSHS5jb3J2by52MS5EZXN0cm95UXVldWVSZXF1ZXN0Gh4uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVzcG9uc2UiRpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACgtPkkwIXKhUvYXBpL3YxL3F1ZXVlcy97bmFtZX0SqQEKDlNldENvbmN1cnJlbmN5Eh8uY29ydm8udjEuU2V0Q29uY3VycmVuY3lSZXF1ZXN0GiAuY29ydm8udjEuU2V0Q29uY3VycmVuY3lSZXNwb25zZSJUkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBXdyaXRlGAYgAoLT5JMCJjoBKiIhL2FwaS92MS9xdWV1ZXMve25hbWV9L2NvbmN1cnJlbmN5EqABCg1TZXREZXB0aExpbWl0Eh4uY29ydm8udjEuU2V0RGVwdGhMaW1pdFJlcXVlc3QaHy5jb3J2by52MS5TZXREZXB0aExpbWl0UmVzcG9uc2UiTpK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgV3cml0ZRgGIAKC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kZXB0aBKdAQoLU2V0VGhyb3R0bGUSHC5jb3J2by52MS5TZXRUaHJvdHRsZVJlcXVlc3QaHS5jb3J2by52MS5TZXRUaHJvdHRsZVJlc3BvbnNlIlGStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFd3JpdGUYBiACgtPkkwIjOgEqIh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGUSpAEKDlJlbW92ZVRocm90dGxlEh8uY29ydm8udjEuUmVtb3ZlVGhyb3R0bGVSZXF1ZXN0GiAuY29ydm8udjEuUmVtb3ZlVGhyb3R0bGVSZXNwb25zZSJPkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBmRlbGV0ZRgGIAKC0+STAiAqHi9hcGkvdjEvcXVldWVzL3tuYW1lfS90aHJvdHRsZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEi/QQKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDIjYKEUxpc3RRdWV1ZXNSZXF1ZXN0Eg0KBXRyZW5kGGQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQiWQoSTGlzdFF1ZXVlc1Jlc3BvbnNlEicKBnF1ZXVlcxgBIAMoCzIPLmNvcnZvLnYxLlF1ZXVlQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIk8KD0dldFF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARINCgV0cmVuZBhkIAEoCBISCgltaW5faW5kZXgYvwEgASgEIk4KEEdldFF1ZXVlUmVzcG9uc2USHgoFcXVldWUYASABKAsyDy5jb3J2by52MS5RdWV1ZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEihAEKEVBhdXNlUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiLAoSUGF1c2VRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImwKElJlc3VtZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTUmVzdW1lUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJrChFEcmFpblF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSRHJhaW5RdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImsKEUNsZWFyUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJDbGVhclF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEibQoTRGVzdHJveVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLgoURGVzdHJveVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiiwEKFVNldENvbmN1cnJlbmN5UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAICELkESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjAKFlNldENvbmN1cnJlbmN5UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiigEKFFNldERlcHRoTGltaXRSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLwoVU2V0RGVwdGhMaW1pdFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIo0CChJTZXRUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESSgoEcmF0ZRgCIAEoBUI8irUYOHEAAAAAAADwP3kAAAAAgIQuQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlElMKCXdpbmRvd19tcxgDIAEoBUJAirUYPDICbXNxAAAAAAAA8D95AAAAAHCZlEGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTU2V0VGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJvChVSZW1vdmVUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjAKFlJlbW92ZVRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEysQ0KDFF1ZXVlU2VydmljZRKAAQoKTGlzdFF1ZXVlcxIbLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXF1ZXN0GhwuY29ydm8udjEuTGlzdFF1ZXVlc1Jlc3BvbnNlIjeQAgGitRgSCgZxdWV1ZXMSBHJlYWQYAyAEgtPkkwIYYgZxdWV1ZXMSDi9hcGkvdjEvcXVldWVzEoABCghHZXRRdWV1ZRIZLmNvcnZvLnYxLkdldFF1ZXVlUmVxdWVzdBoaLmNvcnZvLnYxLkdldFF1ZXVlUmVzcG9uc2UiPZACAaK1GBIKBnF1ZXVlcxIEcmVhZBgDIAKC0+STAh5iBXF1ZXVlEhUvYXBpL3YxL3F1ZXVlcy97bmFtZX0SmQEKClBhdXNlUXVldWUSGy5jb3J2by52MS5QYXVzZVF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLlBhdXNlUXVldWVSZXNwb25zZSJQkrUYDzILUVVFVUVfRVJST1JAAaK1GBMKBnF1ZXVlcxIFcGF1c2UYBiACgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcGF1c2USnAEKC1Jlc3VtZVF1ZXVlEhwuY29ydm8udjEuUmVzdW1lUXVldWVSZXF1ZXN0Gh0uY29ydm8udjEuUmVzdW1lUXVldWVSZXNwb25zZSJQkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBnJlc3VtZRgGIAKC0+STAiE6ASoiHC9hcGkvdjEvcXVldWVzL3tuYW1lfS9yZXN1bWUSlwEKCkRyYWluUXVldWUSGy5jb3J2by52MS5EcmFpblF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkRyYWluUXVldWVSZXNwb25zZSJOkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBWRyYWluGAYgAoLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2RyYWluEpcBCgpDbGVhclF1ZXVlEhsuY29ydm8udjEuQ2xlYXJRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5DbGVhclF1ZXVlUmVzcG9uc2UiTpK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVjbGVhchgGIAKC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9jbGVhchKVAQoMRGVzdHJveVF1ZXVlEh0uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVxdWVzdBoeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlc3BvbnNlIkaStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAoLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9EqkBCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiVJK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgV3cml0ZRgGIAKC0+STAiY6ASoiIS9hcGkvdjEvcXVldWVzL3tuYW1lfS9jb25jdXJyZW5jeRKgAQoNU2V0RGVwdGhMaW1pdBIeLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXF1ZXN0Gh8uY29ydm8udjEuU2V0RGVwdGhMaW1pdFJlc3BvbnNlIk6StRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFd3JpdGUYBiACgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZGVwdGgSnQEKC1NldFRocm90dGxlEhwuY29ydm8udjEuU2V0VGhyb3R0bGVSZXF1ZXN0Gh0uY29ydm8udjEuU2V0VGhyb3R0bGVSZXNwb25zZSJRkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBXdyaXRlGAYgAoLT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqQBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiT5K1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A queue with its settings and counters.
@@ -182,7 +182,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   why?: ExplainReason | undefined;
 
   /**
-   * Pending jobs at the start of each of the last 30 minutes, oldest first. Only with `ListQueuesRequest.trend`, and
+   * Pending jobs at the start of each of the last 30 minutes, oldest first. Only if the request sets `trend`, and
    * from LiveService.
    *
    * @generated from field: repeated int64 trend = 155;
@@ -256,6 +256,69 @@ export const ListQueuesResponseSchema: GenMessage<ListQueuesResponse> = /*@__PUR
 /**
  * Identifies the queue.
  *
+ * @generated from message corvo.v1.GetQueueRequest
+ */
+export type GetQueueRequest = Message<"corvo.v1.GetQueueRequest"> & {
+  /**
+   * Name of the queue, 1 to 255 bytes.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * True: returns `trend`. Default: false.
+   *
+   * @generated from field: bool trend = 100;
+   */
+  trend: boolean;
+
+  /**
+   * Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.GetQueueRequest.
+ * Use `create(GetQueueRequestSchema)` to create a new message.
+ */
+export const GetQueueRequestSchema: GenMessage<GetQueueRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 3);
+
+/**
+ * One queue.
+ *
+ * @generated from message corvo.v1.GetQueueResponse
+ */
+export type GetQueueResponse = Message<"corvo.v1.GetQueueResponse"> & {
+  /**
+   * The queue.
+   *
+   * @generated from field: corvo.v1.Queue queue = 1;
+   */
+  queue?: Queue | undefined;
+
+  /**
+   * Log index of the state that was read.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.GetQueueResponse.
+ * Use `create(GetQueueResponseSchema)` to create a new message.
+ */
+export const GetQueueResponseSchema: GenMessage<GetQueueResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 4);
+
+/**
+ * Identifies the queue.
+ *
  * @generated from message corvo.v1.PauseQueueRequest
  */
 export type PauseQueueRequest = Message<"corvo.v1.PauseQueueRequest"> & {
@@ -294,7 +357,7 @@ export type PauseQueueRequest = Message<"corvo.v1.PauseQueueRequest"> & {
  * Use `create(PauseQueueRequestSchema)` to create a new message.
  */
 export const PauseQueueRequestSchema: GenMessage<PauseQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 3);
+  messageDesc(file_corvo_v1_queue, 5);
 
 /**
  * Response of PauseQueue.
@@ -315,7 +378,7 @@ export type PauseQueueResponse = Message<"corvo.v1.PauseQueueResponse"> & {
  * Use `create(PauseQueueResponseSchema)` to create a new message.
  */
 export const PauseQueueResponseSchema: GenMessage<PauseQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 4);
+  messageDesc(file_corvo_v1_queue, 6);
 
 /**
  * Identifies the queue.
@@ -351,7 +414,7 @@ export type ResumeQueueRequest = Message<"corvo.v1.ResumeQueueRequest"> & {
  * Use `create(ResumeQueueRequestSchema)` to create a new message.
  */
 export const ResumeQueueRequestSchema: GenMessage<ResumeQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 5);
+  messageDesc(file_corvo_v1_queue, 7);
 
 /**
  * Response of ResumeQueue.
@@ -372,7 +435,7 @@ export type ResumeQueueResponse = Message<"corvo.v1.ResumeQueueResponse"> & {
  * Use `create(ResumeQueueResponseSchema)` to create a new message.
  */
 export const ResumeQueueResponseSchema: GenMessage<ResumeQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 6);
+  messageDesc(file_corvo_v1_queue, 8);
 
 /**
  * Identifies the queue.
@@ -408,7 +471,7 @@ export type DrainQueueRequest = Message<"corvo.v1.DrainQueueRequest"> & {
  * Use `create(DrainQueueRequestSchema)` to create a new message.
  */
 export const DrainQueueRequestSchema: GenMessage<DrainQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 7);
+  messageDesc(file_corvo_v1_queue, 9);
 
 /**
  * Response of DrainQueue.
@@ -429,7 +492,7 @@ export type DrainQueueResponse = Message<"corvo.v1.DrainQueueResponse"> & {
  * Use `create(DrainQueueResponseSchema)` to create a new message.
  */
 export const DrainQueueResponseSchema: GenMessage<DrainQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 8);
+  messageDesc(file_corvo_v1_queue, 10);
 
 /**
  * Identifies the queue.
@@ -465,7 +528,7 @@ export type ClearQueueRequest = Message<"corvo.v1.ClearQueueRequest"> & {
  * Use `create(ClearQueueRequestSchema)` to create a new message.
  */
 export const ClearQueueRequestSchema: GenMessage<ClearQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 9);
+  messageDesc(file_corvo_v1_queue, 11);
 
 /**
  * Response of ClearQueue.
@@ -486,7 +549,7 @@ export type ClearQueueResponse = Message<"corvo.v1.ClearQueueResponse"> & {
  * Use `create(ClearQueueResponseSchema)` to create a new message.
  */
 export const ClearQueueResponseSchema: GenMessage<ClearQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 10);
+  messageDesc(file_corvo_v1_queue, 12);
 
 /**
  * Identifies the queue.
@@ -522,7 +585,7 @@ export type DestroyQueueRequest = Message<"corvo.v1.DestroyQueueRequest"> & {
  * Use `create(DestroyQueueRequestSchema)` to create a new message.
  */
 export const DestroyQueueRequestSchema: GenMessage<DestroyQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 11);
+  messageDesc(file_corvo_v1_queue, 13);
 
 /**
  * Response of DestroyQueue.
@@ -543,7 +606,7 @@ export type DestroyQueueResponse = Message<"corvo.v1.DestroyQueueResponse"> & {
  * Use `create(DestroyQueueResponseSchema)` to create a new message.
  */
 export const DestroyQueueResponseSchema: GenMessage<DestroyQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 12);
+  messageDesc(file_corvo_v1_queue, 14);
 
 /**
  * Identifies the queue.
@@ -586,7 +649,7 @@ export type SetConcurrencyRequest = Message<"corvo.v1.SetConcurrencyRequest"> & 
  * Use `create(SetConcurrencyRequestSchema)` to create a new message.
  */
 export const SetConcurrencyRequestSchema: GenMessage<SetConcurrencyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 13);
+  messageDesc(file_corvo_v1_queue, 15);
 
 /**
  * Response of SetConcurrency.
@@ -607,7 +670,7 @@ export type SetConcurrencyResponse = Message<"corvo.v1.SetConcurrencyResponse"> 
  * Use `create(SetConcurrencyResponseSchema)` to create a new message.
  */
 export const SetConcurrencyResponseSchema: GenMessage<SetConcurrencyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 14);
+  messageDesc(file_corvo_v1_queue, 16);
 
 /**
  * Identifies the queue.
@@ -650,7 +713,7 @@ export type SetDepthLimitRequest = Message<"corvo.v1.SetDepthLimitRequest"> & {
  * Use `create(SetDepthLimitRequestSchema)` to create a new message.
  */
 export const SetDepthLimitRequestSchema: GenMessage<SetDepthLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 15);
+  messageDesc(file_corvo_v1_queue, 17);
 
 /**
  * Response of SetDepthLimit.
@@ -671,7 +734,7 @@ export type SetDepthLimitResponse = Message<"corvo.v1.SetDepthLimitResponse"> & 
  * Use `create(SetDepthLimitResponseSchema)` to create a new message.
  */
 export const SetDepthLimitResponseSchema: GenMessage<SetDepthLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 16);
+  messageDesc(file_corvo_v1_queue, 18);
 
 /**
  * Identifies the queue.
@@ -721,7 +784,7 @@ export type SetThrottleRequest = Message<"corvo.v1.SetThrottleRequest"> & {
  * Use `create(SetThrottleRequestSchema)` to create a new message.
  */
 export const SetThrottleRequestSchema: GenMessage<SetThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 17);
+  messageDesc(file_corvo_v1_queue, 19);
 
 /**
  * Response of SetThrottle.
@@ -742,7 +805,7 @@ export type SetThrottleResponse = Message<"corvo.v1.SetThrottleResponse"> & {
  * Use `create(SetThrottleResponseSchema)` to create a new message.
  */
 export const SetThrottleResponseSchema: GenMessage<SetThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 18);
+  messageDesc(file_corvo_v1_queue, 20);
 
 /**
  * Identifies the queue.
@@ -778,7 +841,7 @@ export type RemoveThrottleRequest = Message<"corvo.v1.RemoveThrottleRequest"> & 
  * Use `create(RemoveThrottleRequestSchema)` to create a new message.
  */
 export const RemoveThrottleRequestSchema: GenMessage<RemoveThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 19);
+  messageDesc(file_corvo_v1_queue, 21);
 
 /**
  * Response of RemoveThrottle.
@@ -799,7 +862,7 @@ export type RemoveThrottleResponse = Message<"corvo.v1.RemoveThrottleResponse"> 
  * Use `create(RemoveThrottleResponseSchema)` to create a new message.
  */
 export const RemoveThrottleResponseSchema: GenMessage<RemoveThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 20);
+  messageDesc(file_corvo_v1_queue, 22);
 
 /**
  * Operations on queues. The server creates a queue with its first job or setting.
@@ -816,6 +879,16 @@ export const QueueService: GenService<{
     methodKind: "unary";
     input: typeof ListQueuesRequestSchema;
     output: typeof ListQueuesResponseSchema;
+  },
+  /**
+   * Returns one queue. Fails with `NOT_FOUND` if it has never had a job or a setting, or was destroyed.
+   *
+   * @generated from rpc corvo.v1.QueueService.GetQueue
+   */
+  getQueue: {
+    methodKind: "unary";
+    input: typeof GetQueueRequestSchema;
+    output: typeof GetQueueResponseSchema;
   },
   /**
    * Pauses a queue: workers get no jobs from it. Enqueues, acks and timers continue. Creates the queue if needed.
