@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { proving } from "../../tools/scale.js";
-import { calendar, calendarFault } from "./calendar.js";
+import { calendar, calendarFault, neverRuns } from "./calendar.js";
 import { offsetMs } from "./local-time.js";
 
 function slots(cron: string, zone: string, from: string, count: number): string[] {
@@ -87,6 +87,45 @@ test.each([
   expect(found.map((slot) => slot.slice(8, 10)).join(" ")).toBe(days);
 });
 
+test.each([
+  ["0 1/6 * * *", "0 1,7,13,19 * * *"],
+  ["0/5 * * * *", "*/5 * * * *"],
+  ["/20 * * * *", "0,20,40 * * * *"],
+  ["*/90 */24 * * *", "0 0 * * *"],
+  ["0 22-6 * * *", "0 0,1,2,3,4,5,6,22,23 * * *"],
+  ["0 21-3/2 * * *", "0 1,3,21,23 * * *"],
+  ["0 0 30-2 november-February *", "0 0 1,2,30,31 1,2,11,12 *"],
+  ["0 0 * * monday", "0 0 * * 1"],
+  ["0 0 * * Fri-Tues", "0 0 * * 0,1,2,5,6"],
+  ["0 0 * * 1/2", "0 0 * * 1,3,5"],
+  ["0 0 * * 1-7/3", "0 0 * * 0,1,4"],
+  ["0 0 * * friday#2", "0 0 8-14 * +5"],
+  ["0 0 * * FRIL", "0 0 * * 5L"],
+  ["@midnight", "0 0 * * *"],
+  ["CRON_TZ=Asia/Tokyo 0 12 * * *", "0 3 * * *"],
+  ["TZ=Asia/Tokyo @daily", "0 15 * * *"],
+  ["0 12 * * mon Asia/Tokyo", "0 3 * * 1"],
+  ["0 12 * * * UTC", "0 12 * * *"],
+])("%s means %s", (cron, plain) => {
+  expect(calendarFault(cron, "")).toBeUndefined();
+  const expected = slots(plain, "", "2027-01-01T12:00Z", 12);
+  expect(expected).toHaveLength(12);
+  expect(slots(cron, "", "2027-01-01T12:00Z", 12)).toEqual(expected);
+});
+
+test.each([
+  ["61/5 * * * *", '"61/5" is not a valid minute; use 0 to 59'],
+  ["0 0 0-5 * *", '"0-5" is not a valid day of the month; use 1 to 31'],
+  ["*/0 * * * *", 'the step in "*/0" must be at least 1'],
+  ["0 0 * * * Mars/Olympus", 'the time zone "Mars/Olympus" is unknown; an example is Europe/Madrid'],
+])("%s is rejected", (cron, why) => {
+  expect(calendarFault(cron, "")).toEqual({ field: "cron", text: `invalid cron: ${why}` });
+});
+
+test("a step that leaves one hour is a fixed time when clocks change", () => {
+  expect(slots("4 2-23/24 * * *", "America/New_York", "2027-03-13T12:00Z", 1)).toEqual(["2027-03-14T07:00Z"]);
+});
+
 const hourMs = 3_600_000;
 /** Their clocks change at night, at midnight, by two hours and by half an hour. The proof adds more zones. */
 const zones = ["Europe/Madrid", "America/Havana", "America/Santiago", "Antarctica/Troll", "Australia/Lord_Howe"];
@@ -150,7 +189,10 @@ const kinds: [cron: string, fixed: boolean, matches: (local: Date) => boolean][]
   ["59 23 * * *", true, at([23], [59])],
   ["*/15 * * * *", false, at(everyHour, [0, 15, 30, 45])],
   ["30 * * * *", false, at(everyHour, [30])],
-  ["0 */2 * * *", false, (local) => local.getUTCHours() % 2 === 0 && local.getUTCMinutes() === 0],
+  ["30 0-23 * * *", false, at(everyHour, [30])],
+  ["0/20 2 * * *", false, at([2], [0, 20, 40])],
+  ["4 2-23/24 * * *", true, at([2], [4])],
+  ["0 */2 * * *", true, (local) => local.getUTCHours() % 2 === 0 && local.getUTCMinutes() === 0],
 ];
 
 test.each(zones)("every kind of expression runs as often as it should around the clock changes of %s", (zone) => {
@@ -213,13 +255,10 @@ test("never: a day that does not exist; nonsense says what is wrong", () => {
 });
 
 test.each(["0 0 31 2 *", "0 0 30 2 *", "0 0 31 4,6,9,11 *", "30 15 2 30 2 *"])(
-  "%s never comes: it is refused",
+  "%s never comes: it is valid, and known never to run",
   (cron) => {
     for (const zone of ["", "Europe/Madrid"])
-      expect(calendarFault(cron, zone)).toEqual({
-        field: "cron",
-        text: `invalid cron: no date matches ${JSON.stringify(cron)}`,
-      });
+      expect([calendarFault(cron, zone), neverRuns(cron, zone)]).toEqual([undefined, true]);
   },
 );
 
@@ -229,11 +268,11 @@ test("a date that comes seldom is a date", () => {
   expect(calendar.next("0 0 29 2 +1", "", Date.parse("2072-03-01"))).toBe(Date.parse("2112-02-29"));
 });
 
-test("an expression is refused without a search through centuries", { timeout: 20_000 }, () => {
+test("an expression that never runs is recognized without a search through centuries", { timeout: 20_000 }, () => {
   const hard = ["5W * +6", "LW * +0", "1W * +1#5", "31W 2 *"];
   for (let i = 0; i < 100; i++) {
     const cron = `${i % 60} ${i % 24} ${hard[i % hard.length]}`;
-    expect(calendarFault(cron, "Europe/Madrid")?.text).toBe(`invalid cron: no date matches ${JSON.stringify(cron)}`);
+    expect(neverRuns(cron, "Europe/Madrid")).toBe(true);
   }
   expect(calendarFault("0 0 0 5W * +6 2024-9999", "")?.text).toMatch(/^invalid cron: .*5 or 6 parts/);
 });

@@ -1,6 +1,7 @@
 import { limits, quoted } from "@corvo/protocol";
 import type { Calendar } from "@corvo/replica";
 import { Cron, CronPattern } from "croner";
+import { isTimezone, splitTimezone, toCronerSyntax } from "./cron-syntax.js";
 import { latestLocalMs, momentOf, offsetMs } from "./local-time.js";
 
 /**
@@ -36,15 +37,9 @@ const never: Runs = { after: () => undefined, *back() {} };
  * expressions like `0 0 5W * +6`.
  */
 function comes(expression: string): boolean {
-  const fields = expression.trim().split(/\s+/);
-  if (fields.length === 1) return true; // `@yearly`
-  const inYears = [...(fields.length === 5 ? ["0"] : []), ...fields, "2001-2028"].join(" ");
+  if (expression.trim().startsWith("@")) return true;
+  const inYears = `${expression} 2001-2028`;
   return new Cron(inYears, { mode: "7-part", timezone: "UTC", paused: true }).nextRun(new Date("2000-12-31")) !== null;
-}
-
-/** croner reads `SUN` as 0 at the start of a range and as 7 at its end, so that `SUN-SUN` would be every day. */
-function withOneSunday(expression: string): string {
-  return expression.replace(/\b(SUN|0)-SUN\b/gi, "$1-0");
 }
 
 function parsed(written: string, timezone: string): Known {
@@ -55,18 +50,28 @@ function parsed(written: string, timezone: string): Known {
     known.set(key, found);
     return found;
   }
-  const expression = withOneSunday(written);
-  const zone = timezone || "UTC";
-  const { isFixedTime } = new CronPattern(expression, zone, form);
-  const runs = !comes(expression) ? never : isFixedTime ? fixedRuns(expression, zone) : intervalRuns(expression, zone);
-  const made = { runs, fromMs: 0, nextMs: -1 };
-  runs.after(0); // throws if the time zone does not exist
+  const { expression, zone } = splitTimezone(written);
+  const made = { runs: runsOf(toCronerSyntax(expression), zone || timezone || "UTC"), fromMs: 0, nextMs: -1 };
+  made.runs.after(0); // throws if the time zone does not exist
   known.set(key, made);
   if (known.size > keptMax) for (const oldest of known.keys()) if (known.delete(oldest)) break;
   return made;
 }
 
-/** Times without `*` or step in hours, minutes and seconds. Each runs once: the first time if it occurs twice, when the gap ends if it does not occur. */
+/**
+ * As in Debian's cron, an expression is either an interval or a list of fixed times, which matters when clocks change. Only
+ * the meaning of the hours counts, and not their spelling: `2-23/24` is the same as `2`, and `0-23` the same as `*`.
+ */
+function runsOf(expression: string, zone: string): Runs {
+  const isHourly = new CronPattern(expression, zone, form).hour.every(Boolean); // throws if the syntax is wrong
+  if (!comes(expression)) return never;
+  const [seconds, minutes = "", hours, ...days] = expression.split(" ");
+  if (isHourly)
+    return intervalRuns(hours === undefined ? expression : [seconds, minutes, "*", ...days].join(" "), zone);
+  return /[*?/]/.test(seconds + minutes) ? intervalRuns(expression, zone) : fixedRuns(expression, zone);
+}
+
+/** Each fixed time runs once: the first time if it occurs twice, and when the gap ends if it does not occur. */
 function fixedRuns(expression: string, zone: string): Runs {
   const local = new Cron(expression, { ...form, timezone: "UTC", paused: true });
   return {
@@ -87,7 +92,7 @@ function fixedRuns(expression: string, zone: string): Runs {
   };
 }
 
-/** Expressions with a wildcard or a step run whenever the zone's clocks show a time that matches. */
+/** An interval runs whenever the zone's clocks show a time that matches. */
 function intervalRuns(expression: string, zone: string): Runs {
   const cron = new Cron(expression, { ...form, timezone: zone, paused: true });
   return {
@@ -141,25 +146,26 @@ export function calendarFault(
   // Parsing takes long, and its result is kept under the whole text.
   if (expression.length > limits.cronBytesMax)
     return { field: "cron", text: `cron too long: ${expression.length} characters (max ${limits.cronBytesMax})` };
-  if (timezone.length > limits.timezoneBytesMax || !knownTimezone(timezone || "UTC"))
+  const { zone } = splitTimezone(expression);
+  const unknown = (name: string): string => `${quoted(name)} is unknown; an example is Europe/Madrid`;
+  if (timezone.length > limits.timezoneBytesMax || !isTimezone(timezone || "UTC"))
+    return { field: "timezone", text: `invalid timezone: ${unknown(timezone)}` };
+  if (zone !== "" && !isTimezone(zone)) return { field: "cron", text: `invalid cron: the time zone ${unknown(zone)}` };
+  if (zone !== "" && timezone !== "" && zone !== timezone)
     return {
       field: "timezone",
-      text: `invalid timezone: ${quoted(timezone)} is unknown; an example is Europe/Madrid`,
+      text: `timezone is ${quoted(timezone)}, but the expression names ${quoted(zone)}; give only one of them`,
     };
   try {
-    if (parsed(expression, timezone).runs.after(0) !== undefined) return undefined;
-    return { field: "cron", text: `invalid cron: no date matches ${quoted(expression)}` };
+    parsed(expression, timezone);
+    return undefined;
   } catch (cause) {
     const text = (cause as Error).message.replace(/^Cron\w+: /, "").replace(/\.$/, "");
     return { field: "cron", text: `invalid cron: ${text}` };
   }
 }
 
-function knownTimezone(name: string): boolean {
-  try {
-    new Intl.DateTimeFormat("en", { timeZone: name });
-    return true;
-  } catch {
-    return false;
-  }
+/** Reports whether no date matches a valid expression, as with `0 0 31 2 *`. */
+export function neverRuns(expression: string, timezone: string): boolean {
+  return parsed(expression, timezone).runs === never;
 }

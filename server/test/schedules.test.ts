@@ -119,6 +119,23 @@ describe("a schedule over REST", () => {
   });
 });
 
+describe("expressions from other schedulers", () => {
+  const put = (cron: string) => rest.call("PUT", "schedules/copied", { cron, job: { queue: "copied" } });
+
+  it("one that never runs is accepted with a warning", async () => {
+    expect((await put("0 0 31 2 *")).headers["corvo-warning"]).toContain("will never run");
+    await server.idle();
+    expect((await rest.get("schedules/copied")).json).not.toHaveProperty("next_run_at");
+  });
+
+  it("one with a time zone runs in that zone", async () => {
+    expect((await put("CRON_TZ=Asia/Tokyo 0 9 * * *")).headers["corvo-warning"]).toBeUndefined();
+    const { json } = await rest.get("schedules/copied");
+    expect(json).toMatchObject({ timezone: "Asia/Tokyo", next_run_at: expect.stringContaining("T00:00:00") });
+    await rest.delete("schedules/copied");
+  });
+});
+
 describe("refusals name the field", () => {
   const good = { name: "x", cron: "@daily", job: { queue: "q" } };
   const bad: [string, Record<string, unknown>, string][] = [
@@ -126,7 +143,7 @@ describe("refusals name the field", () => {
     ["no cron", { ...good, cron: undefined }, "cron"],
     ["a wrong minute", { ...good, cron: "61 * * * *" }, "cron"],
     ["words", { ...good, cron: "now and then" }, "cron"],
-    ["a date that never comes", { ...good, cron: "0 0 31 2 *" }, "cron"],
+    ["two time zones", { ...good, cron: "TZ=Asia/Tokyo @daily", timezone: "UTC" }, "timezone"],
     ["@reboot", { ...good, cron: "@reboot" }, "cron"],
     ["an interval below a second", { ...good, cron: "@every 10ms" }, "cron"],
     ["time zone", { ...good, timezone: "Mars/Olympus" }, "timezone"],

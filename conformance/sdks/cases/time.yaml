@@ -115,7 +115,7 @@
       gives: { jobs: [{ id: $run.jobId }] }
 
 - name: "the cron expression {cron} is refused"
-  each: [{ cron: "61 * * * *" }, { cron: "* * *" }, { cron: "often" }, { cron: "@every 0s" }, { cron: "0 0 31 2 *" }]
+  each: [{ cron: "61 * * * *" }, { cron: "* * *" }, { cron: "often" }, { cron: "@every 0s" }]
   steps:
     - schedules.put: { name: =s, cron: $cron, queue: =q, payload: 1 }
       fails: INVALID_VALUE|INVALID_ARGUMENT

@@ -248,11 +248,3 @@ test("without a home there is no @last, and that is said", async () => {
   const { code, err } = await corvo("inspect @last");
   expect([code, err]).toEqual([2, "error: @last: there is no place to keep it\nhint:  set HOME or CORVO_CONFIG_DIR\n"]);
 });
-
-test("a schedule whose day never comes is told", async () => {
-  server.on("GET /api/v1/schedules/nightly/next", 200, { runs: [] });
-  expect(await corvo("schedule create nightly '0 0 30 2 *' q")).toMatchObject({
-    code: 0,
-    err: "note: no day fits this expression: it will never run\n",
-  });
-});

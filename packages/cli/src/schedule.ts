@@ -1,5 +1,5 @@
 import { type CommandSpec, type FlagSpec, text } from "./command.js";
-import { ServerRefusal, usageFailure } from "./failure.js";
+import { usageFailure } from "./failure.js";
 import { encodeObject } from "./json.js";
 import type { Session } from "./session.js";
 import { segment } from "./urls.js";
@@ -36,7 +36,7 @@ export function policyFlags(flags: Parameters<CommandSpec["run"]>[2]): Record<st
   };
 }
 
-/** Sends a schedule and prints its next run. */
+/** Creates or changes a schedule, and says which of the two happened. */
 export async function putSchedule(
   session: Session,
   name: string,
@@ -46,17 +46,4 @@ export async function putSchedule(
   const answer = await session.client.call("PUT", schedulePath(name), { body: encodeObject(body), requestId });
   const { replaced } = JSON.parse(answer.text) as { replaced: boolean };
   session.wrote(answer, name, `Schedule ${name} ${replaced ? "changed" : "made"}: ${String(body.cron)}`);
-  if (!session.dryRun && (await neverComes(session, name)))
-    session.note("note: no day fits this expression: it will never run");
-}
-
-/** Prints nothing if the key may not read schedules or the server does not support it. */
-async function neverComes(session: Session, name: string): Promise<boolean> {
-  try {
-    const answer = await session.client.call("GET", `${schedulePath(name)}/next?count=1`);
-    return (JSON.parse(answer.text) as { runs?: unknown[] }).runs?.length === 0;
-  } catch (error) {
-    if (error instanceof ServerRefusal) return false;
-    throw error;
-  }
 }

@@ -15,7 +15,8 @@ import {
   validatePutSchedule,
 } from "@corvo/protocol";
 import { refused, Turn } from "@corvo/transport";
-import { calendar, calendarFault } from "../calendar.js";
+import { calendar, calendarFault, neverRuns } from "../calendar.js";
+import { splitTimezone } from "../cron-syntax.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { command, commands } from "../rpc/commands.js";
@@ -35,8 +36,18 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
   });
   return {
     ...changes,
-    // The slots of a schedule run with the caller's permissions.
-    putSchedule: (request, context) => put({ ...request, principal: principalName(callOf(context)) }, context),
+    async putSchedule(request, context) {
+      const call = callOf(context);
+      // The slots of a schedule run with the caller's permissions.
+      const response = await put({ ...request, principal: principalName(call) }, context);
+      // People use a date like 31 February to park a schedule, so it is not an error.
+      if (intervalMs(request.cron) === 0 && neverRuns(request.cron, request.timezone))
+        call.addHeader(
+          "corvo-warning",
+          "no date matches the cron expression, so the schedule will never run by itself",
+        );
+      return response;
+    },
     listSchedules: (request, context) => listSchedules(readsOf(group, callOf(context)), request),
     getSchedule({ name }, context) {
       const reads = readsOf(group, callOf(context));
@@ -126,7 +137,7 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
     name: r.name,
     id: r.id,
     cron: put.cron,
-    timezone: put.timezone || "UTC",
+    timezone: put.timezone || splitTimezone(put.cron).zone || "UTC",
     job: put.job && withOwnNames(put.job, (queue) => reads.writtenName(r.namespace, queue)),
     overlap: put.overlap || pb.OverlapPolicy.SKIP,
     catchUp: put.catchUp || pb.CatchUpPolicy.LAST,

@@ -157,7 +157,8 @@ type PutScheduleRequest struct {
 	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
 	// Time zone of the expression, for example `Europe/Madrid`. Empty: `UTC`. When clocks go forward, a fixed time in the
 	// gap runs at the end of the gap. When clocks go back, a fixed time that occurs twice runs once, the first time.
-	// Expressions with `*` or a step in hours or minutes run whenever the local time matches.
+	// Expressions that cover all hours, or have `*` or a step in their minutes, run whenever the local time matches. The
+	// zone can also be part of the expression: `CRON_TZ=Europe/Madrid 30 2 * * *`.
 	Timezone string `protobuf:"bytes,3,opt,name=timezone,proto3" json:"timezone,omitempty"`
 	// The job to add at each slot. It must not have `scheduled_at` or `request_id`. Required.
 	Job *EnqueueRequest `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`

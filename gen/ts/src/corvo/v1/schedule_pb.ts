@@ -46,7 +46,8 @@ export type PutScheduleRequest = Message<"corvo.v1.PutScheduleRequest"> & {
   /**
    * Time zone of the expression, for example `Europe/Madrid`. Empty: `UTC`. When clocks go forward, a fixed time in the
    * gap runs at the end of the gap. When clocks go back, a fixed time that occurs twice runs once, the first time.
-   * Expressions with `*` or a step in hours or minutes run whenever the local time matches.
+   * Expressions that cover all hours, or have `*` or a step in their minutes, run whenever the local time matches. The
+   * zone can also be part of the expression: `CRON_TZ=Europe/Madrid 30 2 * * *`.
    *
    * @generated from field: string timezone = 3;
    */

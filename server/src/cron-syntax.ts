@@ -1,0 +1,85 @@
+// People copy cron expressions from other schedulers, whose dialects go beyond what croner parses. This file translates the
+// common extensions into croner's syntax: `5/15`, ranges that wrap around like `22-6`, steps that are larger than their range,
+// the full names of days and months, and a time zone inside the expression.
+import { quoted } from "@corvo/protocol";
+
+interface Field {
+  readonly name: string;
+  readonly min: number;
+  readonly max: number;
+  /** The names of the values from `min` on. */
+  readonly names?: readonly string[];
+}
+
+const months = "january february march april may june july august september october november december".split(" ");
+const days = "sunday monday tuesday wednesday thursday friday saturday".split(" ");
+const weekday: Field = { name: "day of the week", min: 0, max: 6, names: days };
+const fields: readonly Field[] = [
+  { name: "second", min: 0, max: 59 },
+  { name: "minute", min: 0, max: 59 },
+  { name: "hour", min: 0, max: 23 },
+  { name: "day of the month", min: 1, max: 31 },
+  { name: "month", min: 1, max: 12, names: months },
+  weekday,
+];
+
+/**
+ * Separates the time zone from an expression like `CRON_TZ=Asia/Tokyo 0 9 * * *`, `TZ=Asia/Tokyo @daily` or
+ * `0 9 * * * Asia/Tokyo`. The zone is empty if there is none.
+ */
+export function splitTimezone(written: string): { expression: string; zone: string } {
+  const parts = written.trim().split(/\s+/);
+  const prefix = /^(?:CRON_)?TZ=(.+)$/.exec(parts[0]);
+  if (prefix !== null) return { expression: parts.slice(1).join(" "), zone: prefix[1] };
+  const last = parts[parts.length - 1];
+  const endsWithZone = parts.length > 1 && /^[a-z]/i.test(last) && (/\/[a-z]/i.test(last) || isTimezone(last));
+  return endsWithZone ? { expression: parts.slice(0, -1).join(" "), zone: last } : { expression: written, zone: "" };
+}
+
+export function isTimezone(name: string): boolean {
+  try {
+    new Intl.DateTimeFormat("en", { timeZone: name });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns the same schedule in croner's syntax, with a field for seconds. Throws if a value is out of range. Nicknames like
+ * `@daily`, terms like `5L` and other mistakes are left to croner.
+ */
+export function toCronerSyntax(expression: string): string {
+  const parts = expression.trim().split(/\s+/);
+  if (parts.length === 5) parts.unshift("0");
+  else if (parts.length !== 6) return expression;
+  const translated = parts.map((part, i) => part.replaceAll(/[^,+]+/g, (term) => translateTerm(term, fields[i])));
+  return translated.join(" ");
+}
+
+function translateTerm(written: string, field: Field): string {
+  const { name, min, max } = field;
+  const term = written.replaceAll(/[a-z]{3,}/gi, (word) => numberOf(word, field));
+  const match = /^(?:\*?|(\d+)(?:-(\d+))?)(?:\/(\d+))?$/.exec(term);
+  if (match === null || term === "*") return term;
+  const [, first, last, stepText] = match;
+  const from = Number(first ?? min);
+  const to = Number(last ?? (stepText === undefined ? from : Math.max(from, max)));
+  const step = Number(stepText ?? 1);
+  const highest = field === weekday ? 7 : max; // Sunday is both 0 and 7
+  if (Math.min(from, to) < min || Math.max(from, to) > highest)
+    throw new Error(`${quoted(written)} is not a valid ${name}; use ${min} to ${highest}`);
+  if (step === 0) throw new Error(`the step in ${quoted(written)} must be at least 1`);
+  const size = max - min + 1;
+  const values: number[] = [];
+  for (let value = from; value <= (to < from ? to + size : to); value += step)
+    values.push(min + ((value - min) % size));
+  // A step stays a step, because it marks the expression as an interval when clocks change.
+  return stepText !== undefined && values.length > 1 && from < to ? `${from}-${to}/${step}` : values.join(",");
+}
+
+/** Returns the number of a day or month whose name starts with the word, or else the word itself. */
+function numberOf(word: string, { min, names = [] }: Field): string {
+  const index = names.findIndex((name) => name.startsWith(word.toLowerCase()));
+  return index < 0 ? word : String(min + index);
+}
