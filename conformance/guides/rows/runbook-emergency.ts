@@ -122,12 +122,14 @@ export const runbookEmergency: readonly GuideSection[] = [
         await untilMember(first, "lost");
         expect((await again.rest.get(`jobs/${id}`)).status).toBe(200);
       }),
-      line(
+      ours(
+        "despite its name, the file is not a tar archive but JSON, as it was in 0.3. Restore it as it is, and do not unpack it",
         "curl -o backup.tar.gz http://localhost:8080/api/v1/admin/backup",
-        "saves all there is, in Corvo's own format whatever the file is called",
+        "saves all there is",
         async (reader, text) => {
           await reader.type(text);
           expect(statSync(join(reader.folder, "backup.tar.gz")).size).toBeGreaterThan(1000);
+          expect(readFileSync(join(reader.folder, "backup.tar.gz"), "latin1")[0]).toBe("{");
         },
       ),
       ours(
