@@ -90,6 +90,10 @@ describe("tasks", () => {
       400,
       { error: "invalid 'runAt' (use RFC3339)" },
     ]);
+    expect(await of({ command: "a", payload: 1, delaySeconds: 40_000_000 })).toEqual([
+      400,
+      { error: "invalid 'delaySeconds' (must be <= 31622400)" },
+    ]);
     expect(await of({ command: "a", payload: 1, delaySeconds: -1 })).toEqual([
       400,
       { error: "invalid 'delaySeconds' (must be >= 0)" },

@@ -122,6 +122,8 @@ export class TaskCreator {
       if (!(cause instanceof RpcError)) throw cause;
       if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
       if (cause.more.field === "callback_url") throw wrong(webhookError(cause));
+      if (cause.more.field === "delay_ms")
+        throw wrong(`invalid 'delaySeconds' (must be <= ${limits.delayMsMax / 1000})`);
       if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON") throw wrong("invalid payload");
       throw cause;
     }
