@@ -172,7 +172,9 @@ export const planStore: readonly GuideSection[] = [
           await reader.rest.take(queue, 1);
           await reader.main.advance(1001);
           await until(async () => (await reader.state(id)) !== "active");
-          expect(await reader.rest.job(id)).toMatchObject({ errors: [{ error: "lease expired" }] });
+          expect(await reader.rest.job(id)).toMatchObject({
+            errors: [{ error: "lease expired: the worker stopped responding" }],
+          });
           await reader.main.advance(2000);
           expect((await reader.rest.take(queue, 30)).attempt).toBe(2);
         },

@@ -72,7 +72,10 @@ export const usageJobs: readonly GuideSection[] = [
           await reader.rest.take(queue, 1);
           await reader.main.advance(1001);
           await until(async () => (await reader.state(id)) !== "active");
-          expect(await reader.rest.job(id)).toMatchObject({ state: "dead", errors: [{ error: "lease expired" }] });
+          expect(await reader.rest.job(id)).toMatchObject({
+            state: "dead",
+            errors: [{ error: "lease expired: the worker stopped responding" }],
+          });
         },
       ),
       line("scheduled → pending", "when its time has come", async (reader) => {

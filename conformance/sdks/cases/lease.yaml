@@ -13,7 +13,7 @@
       gives: { state: active }
     - advance: 1
     - job: { id: $job.id }
-      gives: { state: retrying, attempt: 1, errors: [{ attempt: 1, error: lease expired }], workerId: null }
+      gives: { state: retrying, attempt: 1, errors: [{ attempt: 1, error: "lease expired: the worker stopped responding" }], workerId: null }
     - advance: 10
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [{ id: $job.id, attempt: 2 }] }
@@ -28,7 +28,7 @@
       gives: { jobs: [{ attempt: 2 }] }
     - advance: 1001
     - job: { id: $job.id }
-      gives: { state: dead, errors: [{ error: lease expired }, { error: lease expired }] }
+      gives: { state: dead, errors: [{ error: "lease expired: the worker stopped responding" }, { error: "lease expired: the worker stopped responding" }] }
 
 - name: "a heartbeat keeps a lease of {seconds} s for {ms} ms from then on"
   each: [{ seconds: 1, ms: 60000 }, { seconds: 60, ms: 60000 }, { seconds: 300, ms: 300000 }]

@@ -79,8 +79,12 @@ export const errorGroupsMax = 10_000;
 export const iterationsKeptMax = 1000;
 export const iterationBytesMax = 4 * 1024 * 1024;
 
-/** Maximum number of jobs that one command holds or releases for a budget. */
+/** Maximum number of jobs that one command holds or releases for a budget, or postpones to isolate them. */
 export const budgetJobsMax = 1000;
+
+/** Limits of the delay of a postponed job (see `crash-isolation.ts`). Jitter adds up to the same amount again. */
+export const postponeMsMin = 500;
+export const postponeMsMax = 30_000;
 
 /** For the whole server, and for all namespaces except `default` together. */
 export const budgetsMax = 10_000;

@@ -109,3 +109,6 @@ export type Reason = keyof typeof table;
 
 /** Every reason with which a call is refused. What an RpcError itself says about status and code in REST wins. */
 export const reasons: Readonly<Record<Reason, Answered>> = table;
+
+/** The error that is recorded for an attempt whose lease has expired. */
+export const leaseExpiredError = "lease expired: the worker stopped responding";

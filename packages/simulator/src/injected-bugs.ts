@@ -109,6 +109,11 @@ export const planted: Record<string, InjectedBug> = {
     if (chain && job?.chainStep !== undefined && job.chainStep >= 0) chain.cursor = job.chainStep;
     return run(command);
   }),
+  "an isolated job that shares its worker with a suspect": foundBy(1, ({ state }, command, run) => {
+    const active = [...state.jobs.values()].filter((job) => job.state === "active");
+    for (const job of active) job.process = undefined;
+    return run(command);
+  }),
   "a dependency that is met by a death": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "fail")

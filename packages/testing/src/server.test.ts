@@ -73,7 +73,10 @@ test("a worker that does not finish is named, and its lease ends only when told 
   await server.advance(30_000, { settle: false });
   expect((await client.job(id)).state).toBe("active");
   await server.advance(1, { settle: false });
-  expect(await client.job(id)).toMatchObject({ state: "dead", errors: [{ error: "lease expired" }] });
+  expect(await client.job(id)).toMatchObject({
+    state: "dead",
+    errors: [{ error: "lease expired: the worker stopped responding" }],
+  });
 });
 
 test("on Node 20, the package loads, and starting a server says which Node it needs", async () => {

@@ -1,11 +1,11 @@
 import type { Reads } from "@corvo/engine";
-import { errorCause, namespaceIn } from "@corvo/protocol";
+import { errorCause, leaseExpiredError, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { Distribution, register } from "../metrics/distribution.js";
 import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../subscriptions/store.js";
 import type { LimitedOperation } from "./buckets.js";
-import { leaseExpired, queueOf } from "./task.js";
+import { queueOf } from "./task.js";
 
 /** codeQ always shows these. */
 const builtIn = ["GENERATE_MASTER", "GENERATE_CREATIVE"];
@@ -105,7 +105,7 @@ export class CodeqMetrics {
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
       this.addDepth(command, queue);
       const owner = engine.reads({ flags: 0, namespace: namespaceIn(queue.name) });
-      const expired = owner.errorGroup(errorCause(queue.name, leaseExpired))?.failures ?? 0;
+      const expired = owner.errorGroup(errorCause(queue.name, leaseExpiredError))?.failures ?? 0;
       if (expired > 0) this.expired.inc({ command }, expired);
       await turn.end();
     }

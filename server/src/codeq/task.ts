@@ -1,5 +1,5 @@
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
-import { checkJson, limits } from "@corvo/protocol";
+import { checkJson, leaseExpiredError, limits } from "@corvo/protocol";
 import { taskIdOf } from "./ids.js";
 import { StoredJson } from "./stored-json.js";
 import { isoTime, wholeSeconds } from "./times.js";
@@ -25,9 +25,6 @@ export interface Outcome {
   /** Only for failed and imported tasks; an ack has artifacts of its own. */
   artifacts?: StoredArtifact[];
 }
-
-/** The error of an attempt whose lease has ended. */
-export const leaseExpired = "lease expired";
 
 const decoder = new TextDecoder();
 
@@ -134,7 +131,7 @@ export function errorOf(record: JobRecord, outcome?: Outcome): string {
     return (outcome ?? outcomeOf(record)).error ?? (record.releaseReason || "cancelled");
   if (record.state !== JobState.dead) return "";
   const last = record.failures.at(-1)?.error ?? "";
-  return last === leaseExpired ? "LEASE_EXPIRED" : last;
+  return last === leaseExpiredError ? "LEASE_EXPIRED" : last;
 }
 
 /** codeQ's 9 is the highest priority, Corvo's is 0. */

@@ -1,7 +1,7 @@
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
-import { JobState } from "../tables/job-table.js";
+import { JobState, Suspicion } from "../tables/job-table.js";
 import { type Asked, type Reason, ReasonCode, when } from "./reason.js";
 
 const document = new JobDocumentReader();
@@ -62,9 +62,11 @@ export function retryBackoff({ s, row, state }: Asked, found: Reason[]): void {
   if (state !== JobState.retrying) return;
   const untilMs = s.jobs.dueMs(row);
   const detail = lastError(s, row);
+  const isolation =
+    s.jobs.suspicion(row) === Suspicion.isolated ? ", on a worker that runs no other job whose lease expired" : "";
   found.push({
     code: ReasonCode.retryBackoff,
-    message: `attempt ${s.jobs.attempt(row)} failed; the next one starts at ${when(untilMs)} at the earliest`,
+    message: `attempt ${s.jobs.attempt(row)} failed; the next one starts at ${when(untilMs)} at the earliest${isolation}`,
     untilMs,
     limit: s.jobs.maxRetries(row),
     current: s.jobs.attempt(row),

@@ -1,20 +1,21 @@
+import { leaseExpiredError } from "@corvo/protocol";
 import { iterationTimedOut } from "../agent/iteration-timeout.js";
 import { tickJobsMax } from "../limits.js";
 import { isWorkSpent } from "../state/command-work.js";
 import { edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
-import { makePending } from "../state/lists.js";
+import { enterFirst, leave, makePending } from "../state/lists.js";
 import { isVisible } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
-import { JobFlag, JobState } from "../tables/job-table.js";
+import { JobFlag, JobState, Suspicion } from "../tables/job-table.js";
 import { finish } from "../transitions/finish.js";
 import { failAttempt } from "../worker/fail.js";
 import { onEntityTimer } from "./entity-timers.js";
 
 const encoder = new TextEncoder();
 const facts = new JobFacts();
-const leaseText = encoder.encode("lease expired");
+const leaseText = encoder.encode(leaseExpiredError);
 const expiredText = encoder.encode("job expired");
 
 /**
@@ -43,7 +44,11 @@ function promote(s: State, row: number): void {
     s.jobs.keep(row);
     return s.due.remove(row);
   }
-  s.events.add(EventType.promoted, s.jobs.seq(row), s.jobs.createdMs(row), makePending(s, row), s.logTimeMs);
+  const queue = s.queues.of(s.jobs.queue(row));
+  // An isolated job may be postponed many times. It must not wait for the whole backlog each time.
+  if (s.jobs.suspicion(row) === Suspicion.isolated) enterFirst(s, row, leave(s, row));
+  else makePending(s, row);
+  s.events.add(EventType.promoted, s.jobs.seq(row), s.jobs.createdMs(row), queue, s.logTimeMs);
 }
 
 /** The worker sent no heartbeat, or the iteration of an agent job exceeded its timeout. */
@@ -64,7 +69,7 @@ function endLease(s: State, row: number): void {
   change.error = text;
   change.facts = factsOf(s, row, facts);
   facts.leaseLost = 1;
-  failAttempt(s, row, change);
+  failAttempt(s, row, change, { leaseExpired: timedOut === undefined });
 }
 
 function expire(s: State, row: number): void {

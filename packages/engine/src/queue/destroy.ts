@@ -4,6 +4,7 @@ import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { listsPerQueue } from "../tables/queues.js";
 import { Hashed } from "../tables/rolling-hash.js";
+import { clearActiveSuspects } from "../worker/crash-isolation.js";
 import { forgetDepthLimit } from "./depth.js";
 import { knownQueue } from "./named-queue.js";
 
@@ -15,6 +16,7 @@ export function destroyQueue(s: State, c: Command): Refusal | undefined {
   const queue = knownQueue(s, c);
   if (isRefusal(queue)) return queue;
   if (queue !== undefined) {
+    clearActiveSuspects(s, queue);
     for (let list = 0; list < listsPerQueue; list++) s.garbage.unhook(queue, list);
     forgetDepthLimit(s, queue);
     s.queues.destroy(queue);

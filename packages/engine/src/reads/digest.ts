@@ -158,6 +158,7 @@ function digestJob(s: State, seed: number, row: number): number {
     jobs.state(row),
     jobs.priority(row),
     jobs.revived(row) ? 1 : 0,
+    jobs.suspicion(row),
   ]);
   if (worker !== undefined) h = hashBytes(h, worker.name, 0, worker.name.length);
   const links = [jobs.batch(row), jobs.waits(row), jobs.flags(row) & ~JobFlag.unseen];

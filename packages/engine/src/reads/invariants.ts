@@ -9,7 +9,7 @@ import type { State } from "../state/state.js";
 import { checkEntities } from "../tables/check-entities.js";
 import { EntityKind, entityKindsMax } from "../tables/entities.js";
 import { EntityCounts } from "../tables/entity-counts.js";
-import { JobState } from "../tables/job-table.js";
+import { JobState, Suspicion } from "../tables/job-table.js";
 import { NamespaceMemory } from "../tables/namespace-memory.js";
 import { listOf, listsPerQueue, priorities, type Queue } from "../tables/queues.js";
 import { checkWebhooks } from "../webhook/outbox.js";
@@ -135,6 +135,7 @@ function checkList(s: State, queue: Queue, list: number, seen: Uint8Array): void
 function checkRows(s: State): void {
   const { jobs } = s;
   const held = new Map<number, number>();
+  const suspicions = new Map<number, number>();
   for (let row = 0; row < jobs.rows; row++) {
     const state = jobs.state(row);
     if (state === 0) continue;
@@ -154,11 +155,15 @@ function checkRows(s: State): void {
       ensure(jobs.worker(row) === 0 || state === JobState.active, `row ${row} in state ${state} has a worker`);
     }
     const worker = jobs.worker(row);
-    if (worker !== 0) held.set(worker, (held.get(worker) ?? 0) + 1);
+    if (worker === 0) continue;
+    held.set(worker, (held.get(worker) ?? 0) + 1);
+    suspicions.set(worker, Math.max(suspicions.get(worker) ?? Suspicion.none, jobs.suspicion(row)));
   }
   for (const worker of s.workers.byNumber) {
-    if (worker !== undefined)
-      ensure(worker.jobs === (held.get(worker.number) ?? 0), `worker ${worker.number} counts ${worker.jobs} jobs`);
+    if (worker === undefined) continue;
+    const { number } = worker;
+    ensure(worker.jobs === (held.get(number) ?? 0), `worker ${number} counts ${worker.jobs} jobs`);
+    ensure(worker.suspicion === (suspicions.get(number) ?? Suspicion.none), `worker ${number} miscounts its suspects`);
   }
 }
 

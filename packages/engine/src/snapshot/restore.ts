@@ -219,6 +219,7 @@ class Restore {
       if (holder === undefined)
         throw new InvariantBroken(`row ${row} refers to worker ${worker}, which does not exist`);
       holder.jobs++;
+      holder.countSuspect(jobs.suspicion(row), 1);
     }
     // Each row is in one list at most. A list in a malicious backup could be a circle.
     let left = rows;

@@ -1,4 +1,4 @@
-import { JobFlag, JobState } from "../tables/job-table.js";
+import { JobFlag, JobState, Suspicion } from "../tables/job-table.js";
 import { listOf, priorities, type Queue } from "../tables/queues.js";
 import { dropBudgetHold } from "./drop-budget-hold.js";
 import type { State } from "./state.js";
@@ -111,6 +111,10 @@ export function assign(s: State, row: number, worker: number): void {
   if (before !== 0) s.workers.byNumber[before]!.jobs--;
   if (worker !== 0) s.workers.byNumber[worker]!.jobs++;
   s.jobs.setWorker(row, worker);
+  const suspicion = s.jobs.suspicion(row);
+  if (suspicion === Suspicion.none) return;
+  s.workers.byNumber[before]?.countSuspect(suspicion, -1);
+  s.workers.byNumber[worker]?.countSuspect(suspicion, 1);
 }
 
 /** Releases a held job: it waits for its time if that is still ahead, otherwise it is pending. */

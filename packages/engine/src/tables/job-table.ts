@@ -67,7 +67,8 @@ enum B {
   flags = 111,
 }
 /** Bits of the byte `history`, for which `flags` has no room. */
-const History = { revived: 1, callback: 2 } as const;
+const History = { revived: 1, callback: 2, suspicion: 12 } as const;
+const suspicionShift = 2;
 /** Fields after the bytes. */
 enum I2 {
   batch = 28,
@@ -90,6 +91,15 @@ export const JobFlag = {
   unseen: 64,
   /** A person approved it although a budget held it, so the next fetch ignores budgets. */
   overruled: 128,
+} as const;
+
+/** How likely a job is to have crashed its worker. See `crash-isolation.ts`. */
+export const Suspicion = {
+  none: 0,
+  /** The lease of its latest attempt expired. */
+  suspect: 1,
+  /** A suspect that must not share a worker with another one. */
+  isolated: 2,
 } as const;
 
 /** States of jobs in the archive. */
@@ -360,6 +370,16 @@ export class JobTable extends Pages {
   }
   setRevived(row: number): void {
     this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.revived;
+  }
+
+  /** A `Suspicion`. Workers count their suspects, so do not change it while the job is assigned to one. */
+  suspicion(row: number): number {
+    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] & History.suspicion) >>> suspicionShift;
+  }
+  setSuspicion(row: number, value: number): void {
+    const page = this.u8[row >>> 10];
+    const at = (row & 1023) * strideBytes + B.history;
+    page[at] = (page[at] & ~History.suspicion) | (value << suspicionShift);
   }
 
   /** True: its request has a `callback_url`. */

@@ -1,5 +1,6 @@
 import { limits } from "@corvo/protocol";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
+import { Suspicion } from "./job-table.js";
 
 /** A worker on a host, from its last fetch. */
 export class Worker {
@@ -14,6 +15,9 @@ export class Worker {
   fetchedFence = 0;
   /** Number of rows that refer to it. */
   jobs = 0;
+  /** How many of these rows are suspects, and how many are isolated. */
+  private suspects = 0;
+  private isolated = 0;
   /** Neighbours in the order of their last request. */
   older: Worker | undefined;
   newer: Worker | undefined;
@@ -31,6 +35,15 @@ export class Worker {
   }
   get host(): Uint8Array<ArrayBuffer> {
     return this.name.subarray(this.idBytes);
+  }
+  /** The highest `Suspicion` among its jobs. */
+  get suspicion(): number {
+    if (this.isolated > 0) return Suspicion.isolated;
+    return this.suspects > 0 ? Suspicion.suspect : Suspicion.none;
+  }
+  countSuspect(suspicion: number, by: number): void {
+    if (suspicion === Suspicion.suspect) this.suspects += by;
+    else if (suspicion === Suspicion.isolated) this.isolated += by;
   }
 }
 

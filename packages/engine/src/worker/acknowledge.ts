@@ -23,7 +23,7 @@ import { assign, enter, leave } from "../state/lists.js";
 import { textRefusal } from "../state/memory-share.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
-import { JobFlag, JobState } from "../tables/job-table.js";
+import { JobFlag, JobState, Suspicion } from "../tables/job-table.js";
 import { finish } from "../transitions/finish.js";
 import { keepKey } from "../unique-key.js";
 
@@ -259,6 +259,7 @@ function settleIteration(
   changeDocument(s, row, change);
   s.jobs.setDueMs(row, 0);
   assign(s, row, 0);
+  s.jobs.setSuspicion(row, Suspicion.none);
   enter(s, row, queue, reason === undefined ? JobState.pending : JobState.held);
   s.events.add(
     reason === undefined ? EventType.continued : EventType.held,

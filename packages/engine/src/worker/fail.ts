@@ -13,10 +13,11 @@ import type { State } from "../state/state.js";
 import { countFailure, countRun } from "../state/statistics.js";
 import { EventType } from "../tables/events.js";
 import { hashNumber } from "../tables/hash-index.js";
-import { JobState, jobStateNames } from "../tables/job-table.js";
+import { JobState, jobStateNames, Suspicion } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
 import { finish } from "../transitions/finish.js";
+import { suspicionAfterExpiry } from "./crash-isolation.js";
 
 const reader = new FailRequestReader();
 const request = new EnqueueRequestReader();
@@ -49,7 +50,7 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
   const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
-  const { remaining, nextMs } = failAttempt(s, row, change, afterMs, r.final);
+  const { remaining, nextMs } = failAttempt(s, row, change, { afterMs, final: r.final });
   if (!s.answering) return undefined;
   putText(s.out, FailResponseTag.status, remaining > 0 ? "retrying" : "dead");
   if (remaining === 0) return undefined;
@@ -67,11 +68,21 @@ interface Failed {
 }
 const facts = new JobFacts();
 
+interface FailOptions {
+  /** Replaces the job's back-off. */
+  afterMs?: number;
+  /** True: the job is dead, even if it has attempts left. */
+  final?: boolean;
+  /** True: the worker stopped responding, so the job may have crashed it. */
+  leaseExpired?: boolean;
+}
+
 /**
  * Ends an attempt of an active job: the job waits for `afterMs` or its back-off, or is dead if it has no attempts left
  * or if this failure is `final`. Attempts before its current iteration or revision do not count.
  */
-export function failAttempt(s: State, row: number, change: DocumentEdit, afterMs?: number, final = false): Failed {
+export function failAttempt(s: State, row: number, change: DocumentEdit, options: FailOptions): Failed {
+  const { afterMs, final, leaseExpired } = options;
   const { jobs } = s;
   const attempt = jobs.attempt(row);
   change.failure = true;
@@ -95,6 +106,7 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, afterMs
     shortenFailure(s, row, change);
     changeDocument(s, row, change);
     assign(s, row, 0);
+    jobs.setSuspicion(row, leaseExpired ? suspicionAfterExpiry(s, row, remaining) : Suspicion.none);
     jobs.setDueMs(row, nextMs);
     enter(s, row, queue, JobState.retrying);
     recordFailure(s, seq, createdMs, queue, attempt, worker, change);

@@ -37,9 +37,10 @@ import { nameBytesFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { countStarted } from "../state/statistics.js";
 import { EventType } from "../tables/events.js";
-import { JobFlag, JobState } from "../tables/job-table.js";
+import { JobFlag, JobState, Suspicion } from "../tables/job-table.js";
 import { priorities, type Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
+import { mayShareWorker, postpone } from "./crash-isolation.js";
 
 const encoder = new TextEncoder();
 const single = new FetchRequestReader();
@@ -112,14 +113,16 @@ export function overBudget(s: State, r: Fetcher): Refusal | undefined {
 /**
  * Leases up to `countMax` jobs. Skips a queue that is paused, has reached its limit of active jobs, or has reached its
  * throttle. Otherwise jobs are leased by priority, then in the order in which they were added. Jobs that a budget
- * blocks are held instead. A worker that gets at least one job is registered. Large jobs end the fetch early (see
- * `fetchBytesMax` and `tagWorkMax`).
+ * blocks are held instead, and jobs that must be kept apart from the worker's other jobs are postponed. A worker that
+ * gets at least one job is registered. Large jobs end the fetch early (see `fetchBytesMax` and `tagWorkMax`).
  */
 export function grant(s: State, r: Fetcher, countMax: number, write: (row: number) => void): void {
   const leaseMs = Math.min(r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault, limits.leaseMsMax);
   let worker: Worker | undefined;
   const budgets = hasBudgets(s);
-  let holds = budgetJobsMax;
+  let skipsLeft = budgetJobsMax;
+  // The highest suspicion among the jobs of this fetch. Nothing else is known about a worker without a name.
+  let fetchedSuspicion: number = Suspicion.none;
   const { memo, grants } = s;
   grants.start = s.out.pos;
   for (let i = 0; i < r.queuesCount && s.granted < countMax && memo.leasedBytes < fetchBytesMax; i++) {
@@ -132,17 +135,23 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
         s.wake(queue); // waiting fetches go on from here
         return;
       }
-      const reason = budgets ? mustHold(s, headOf(queue), queue, verdict) : undefined;
-      if (reason !== undefined) {
-        if (holds-- === 0 || hasWrittenEnough(s)) {
+      const row = headOf(queue);
+      const reason = budgets ? mustHold(s, row, queue, verdict) : undefined;
+      const suspicion = s.jobs.suspicion(row);
+      const mustWait =
+        suspicion !== Suspicion.none &&
+        !mayShareWorker(suspicion, (worker ?? findWorker(s, r, queue.namespace))?.suspicion ?? fetchedSuspicion);
+      if (reason !== undefined || mustWait) {
+        if (skipsLeft-- === 0 || hasWrittenEnough(s)) {
           s.wake(queue); // there may be more jobs behind them, so waiting fetches must try again
           return;
         }
-        holdForBudget(s, headOf(queue), reason, BudgetHold.spent);
+        if (reason === undefined) postpone(s, row);
+        else holdForBudget(s, row, reason, BudgetHold.spent);
         continue;
       }
       if (worker === undefined && r.workerIdEnd + r.hostnameEnd > 0) worker = registered(s, r, queue.namespace);
-      const row = headOf(queue);
+      fetchedSuspicion = Math.max(fetchedSuspicion, suspicion);
       lease(s, row, queue, leaseMs, worker);
       grants.seqs[s.granted++] = s.jobs.seq(row);
       memo.leasedBytes += textBytes(s, row);
@@ -187,9 +196,13 @@ function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Wor
   s.events.attempt(jobs.attempt(row), worker);
 }
 
+function findWorker(s: State, r: Fetcher, namespace: number): Worker | undefined {
+  return s.workers.find(namespace, r.buf, r.workerIdStart, r.workerIdEnd, r.hostnameStart, r.hostnameEnd);
+}
+
 function registered(s: State, r: Fetcher, namespace: number): Worker {
   const { buf } = r;
-  let worker = s.workers.find(namespace, buf, r.workerIdStart, r.workerIdEnd, r.hostnameStart, r.hostnameEnd);
+  let worker = findWorker(s, r, namespace);
   if (worker === undefined) {
     s.change();
     worker = s.workers.add(namespace, buf, r.workerIdStart, r.workerIdEnd, r.hostnameStart, r.hostnameEnd, s.logTimeMs);

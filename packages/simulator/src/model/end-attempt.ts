@@ -19,6 +19,7 @@ export function failAttempt(
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
   state.noteFailure(job, error, backtrace);
+  job.suspicion = undefined;
   state.queue(job.queue).failed++;
   const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   if (remaining === 0) state.die(job, error);
@@ -74,6 +75,7 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   if (result) job.result = result;
   if (item.checkpoint) job.checkpoint = item.checkpoint;
   const status = !continues ? "acked" : held === undefined ? "continued" : "held";
+  job.suspicion = undefined;
   if (status === "continued") state.makePending(job);
   else {
     state.endLease(job);

@@ -11,10 +11,27 @@ export function workerKey(id: string, queue: string): string {
 
 const namespaceOf = (queue: string): string => (queue.includes("::") ? queue.split("::")[0] : "");
 
+/** True if the process runs another job whose lease expired, and one of the two is isolated. */
+function conflicts(state: State, job: Job, process: string): boolean {
+  if (!job.suspicion) return false;
+  const others = [...state.jobs.values()].filter((other) => other.state === "active" && other.process === process);
+  return others.some(({ suspicion }) => suspicion && [suspicion, job.suspicion].includes("isolated"));
+}
+
+/** The job waits for a quarter of the time since its lease expired, within limits, plus up to as much again. */
+function postpone(state: State, job: Job): void {
+  const leastMs = Math.min(Math.max(Math.floor((state.nowMs - job.failedMs!) / 4), 500), 30_000);
+  state.leaveLine(job);
+  job.state = "retrying";
+  job.dueMs = state.nowMs + leastMs + state.jitterMs(job.seq, job.attempt, leastMs);
+}
+
 /** `jobs.md` §4: queues in the order of the request; within a queue the oldest job of the highest priority. */
 export function grant(state: State, from: FetchFrom, countMax: number): Grant[] {
   const grants: Grant[] = [];
   const leaseSeconds = from.leaseSeconds > 0 ? from.leaseSeconds : leaseMsDefault / 1_000;
+  // Each fetch without a name counts as a process of its own.
+  const processName = from.workerId || from.hostname ? [from.workerId, from.hostname] : state.fences;
   for (const name of from.queues) {
     const queue = state.queues.get(name);
     for (
@@ -27,6 +44,12 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
         holdForBudget(state, job, reason, "spent");
         continue;
       }
+      const process = JSON.stringify([namespaceOf(grants[0]?.queue ?? name), processName]);
+      if (conflicts(state, job, process)) {
+        postpone(state, job);
+        continue;
+      }
+      job.process = process;
       job.overruled = false;
       state.leaveLine(job);
       job.state = "active";

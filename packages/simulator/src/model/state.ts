@@ -115,6 +115,10 @@ export interface Job {
   fence: number;
   /** True: a lease was taken from a worker that had not finished and may still be running. */
   leaseLost: boolean;
+  /** Set if the lease of its latest attempt expired. An isolated job shares its worker with no other such job. */
+  suspicion?: "suspect" | "isolated";
+  /** Identifies the process that got its last lease. */
+  process?: string;
 }
 
 export interface Queue {

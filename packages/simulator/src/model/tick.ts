@@ -19,17 +19,28 @@ export function tick(state: State): void {
     if (kind === "expiry") {
       state.noteFailure(job, "job expired", "");
       state.die(job, "job expired");
-    } else if (kind === "lease") {
-      job.leaseLost = true;
-      failAttempt(state, job, whyOver(job), "");
-    } else state.makePending(job);
+    } else if (kind === "lease") endLease(state, job);
+    else promote(state, job);
   }
 }
 
 /** An expired lease is a failed attempt. The timeout of an agent's iteration may have ended it. */
-function whyOver(job: Job): string {
-  const timedOut = job.leaseEndsServingMs! >= (job.iterationEndsServingMs ?? Infinity);
-  return timedOut ? `iteration_timeout exceeded (${job.agent?.iterationTimeout})` : "lease expired";
+function endLease(state: State, job: Job): void {
+  job.leaseLost = true;
+  if (job.leaseEndsServingMs! >= (job.iterationEndsServingMs ?? Infinity)) {
+    failAttempt(state, job, `iteration_timeout exceeded (${job.agent?.iterationTimeout})`, "");
+    return;
+  }
+  const expiredBefore = job.suspicion !== undefined;
+  const attemptsLeft = failAttempt(state, job, "lease expired: the worker stopped responding", "");
+  job.suspicion = expiredBefore || attemptsLeft === 1 ? "isolated" : "suspect";
+}
+
+/** A job that is due becomes the last of its priority, or the first if it is isolated. */
+function promote(state: State, job: Job): void {
+  state.makePending(job);
+  const line = state.queue(job.queue).lines[job.priority];
+  if (job.suspicion === "isolated") line.unshift(line.pop()!);
 }
 
 /** Handles other timers after those of jobs, in the order of their times; at the same time the older object first. */

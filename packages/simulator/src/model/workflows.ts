@@ -232,6 +232,7 @@ export function shownChainId(id: string): string {
 
 /** A finished job runs again: it counts as pending, and its chain continues from it. */
 export function revived(state: State, job: Job): void {
+  job.suspicion = undefined;
   for (const fates of fatesOf(state, job)) fates.set(job.id, "pending");
   const chain = job.chainSpec && chainOf(state, job);
   if (chain && chain.cursor === (job.chainStep ?? 0)) Object.assign(chain, { state: "running", endedMs: undefined });
