@@ -50,10 +50,9 @@ describe("a canary: some jobs of a preview first, then the others", () => {
     if (!async) expect([done.affected, done.skipped]).toEqual([1, { wrong_state: 3 }]);
   });
 
-  it("skips a live job that has run since the preview", async () => {
+  it("skips a live job that has run since the preview, even within the same millisecond", async () => {
     const ids = [await rest.add("live"), await rest.add("live")];
     const { token } = await preview({ queue: "live" }, "cancel");
-    await server.advance(1); // A change of a live job is recognized by its time.
     await rest.post(`fail/${(await rest.take("live")).job_id}`, { error: "e" });
     await rest.post(`jobs/${ids[0]}/retry`);
     expect((await bulk({ action: "cancel", token, unchanged: true })).affected).toBe(1);

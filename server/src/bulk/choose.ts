@@ -34,8 +34,8 @@ export async function choose(group: BulkContext, call: Call, request: BulkReques
   if (request.token !== "") {
     const selection = group.previews.find(request.token, whoSeesThis(call), group.clock.nowMs());
     if (selection === undefined) throw scopeChanged("the preview has expired; create a new one");
-    const { seqs, created: times, states, atMs, index } = selection;
-    return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { ms: atMs, index } }) };
+    const { seqs, created: times, states, lastFence, index } = selection;
+    return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { fence: lastFence, index } }) };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
   const selection = await select(group, call, request.filter);

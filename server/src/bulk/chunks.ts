@@ -146,7 +146,7 @@ async function send(replica: ChunkLog, work: BulkWork, items: readonly Item[]): 
     verb: work.verb,
     items: items.map((item) => ({ ...item, state: work.states?.[item.at] })),
     once: work.task !== 0,
-    unchangedSinceMs: work.since?.ms,
+    unchangedSinceFence: work.since?.fence,
     unchangedSinceIndex: work.since?.index,
     note: work.note,
   });

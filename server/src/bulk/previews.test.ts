@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Previewed, Previews } from "./previews.js";
 
-const selection = (jobs: number): Previewed => ({ seqs: { length: jobs }, atMs: 0 }) as unknown as Previewed;
+const selection = (jobs: number): Previewed => ({ seqs: { length: jobs } }) as unknown as Previewed;
 
 test("a token is for its owner, for fifteen minutes", () => {
   const previews = new Previews();

@@ -9,8 +9,8 @@ const previewsMax = 100;
 
 /** The jobs that a preview has found. */
 export interface Previewed extends Selection {
-  /** Log time before the search. */
-  atMs: number;
+  /** The newest fence before the search. */
+  lastFence: number;
 }
 
 interface Preview {

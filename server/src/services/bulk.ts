@@ -160,7 +160,7 @@ async function preview(
   { action, filter, minIndex }: pb.PreviewBulkRequest,
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
-  const atMs = group.replica.engine.logTimeMs;
+  const { lastFence } = group.replica.engine;
   const selection = await select(group, call, filter ?? create(SearchFilterSchema), Number(minIndex));
   const nowMs = group.clock.nowMs();
   let eligible = 0;
@@ -169,7 +169,7 @@ async function preview(
   return {
     count: BigInt(selection.seqs.length),
     eligible: BigInt(eligible),
-    token: group.previews.keep({ ...selection, atMs }, whoSeesThis(call), nowMs),
+    token: group.previews.keep({ ...selection, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
     groups: selection.groups.map(([queue, state, count]) => ({
       queue: ownName(principalOf(call), queue),
@@ -274,7 +274,7 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
     ...{ action, queue, priority, requestId, note, blocks },
     total: chosen.seqs.length,
     principal: principalName(call),
-    unchangedSinceMs: chosen.since?.ms,
+    unchangedSinceFence: chosen.since?.fence,
     unchangedSinceIndex: chosen.since?.index,
     spreadMs: Number(request.spreadMs),
   });

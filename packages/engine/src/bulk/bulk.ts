@@ -91,7 +91,7 @@ export function bulkStart(s: State, c: Command): Refusal | undefined {
     principal: textOf(c.buf, r.principalStart, r.principalEnd),
     blocks: r.blocksCount,
     queueScope: s.tenant.queueScope,
-    unchangedSinceMs: r.unchangedSinceMs,
+    unchangedSinceFence: r.unchangedSinceFence,
     unchangedSinceIndex: r.unchangedSinceIndex,
     spreadMs: r.spreadMs,
     note: textOf(c.buf, r.noteStart, r.noteEnd),
@@ -173,7 +173,7 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
   const places = new Int32Array(count);
   const outcomes = new Uint8Array(count);
   const principal = c;
-  const since = { ms: r.unchangedSinceMs, index: r.unchangedSinceIndex };
+  const since = { fence: r.unchangedSinceFence, index: r.unchangedSinceIndex };
   const note = c.buf.slice(r.noteStart, r.noteEnd);
   const whole = s.command;
   s.answering = false;
@@ -391,7 +391,7 @@ function taskRecord(s: State, tenant: Tenant, row: number): BulkTaskRecord {
     principal: textOf(text, t.principalStart, t.principalEnd),
     note: textOf(text, t.noteStart, t.noteEnd),
     spreadMs: t.spreadMs,
-    since: { ms: t.unchangedSinceMs, index: t.unchangedSinceIndex },
+    since: { fence: t.unchangedSinceFence, index: t.unchangedSinceIndex },
     total: t.total,
     blocks: t.blocks,
     createdMs: t.createdMs,

@@ -8,8 +8,9 @@ const archived = new ArchivedJobReader();
 
 /** When a preview was made. */
 export interface Since {
-  /** Log time. 0: there was no preview, and no job has changed. */
-  ms: number;
+  /** The newest fence. Unlike a time, it also orders what happens within one millisecond. */
+  fence: number;
+  /** Log index. 0: there was no preview, and no job has changed. */
   index: number;
 }
 
@@ -17,8 +18,8 @@ export interface Since {
  * True if the job of a command has changed since a preview that found it in state `expected`: it has another state, or
  * has started or ended since.
  */
-export function hasChanged(s: State, c: Command, expected: number, { ms, index }: Since): boolean {
-  if (ms === 0) return false;
+export function hasChanged(s: State, c: Command, expected: number, { fence, index }: Since): boolean {
+  if (index === 0) return false;
   const job = namedJob(s, c);
   if (isRefusal(job)) return false; // the verb reports what is wrong
   const { row, state } = job;
@@ -26,5 +27,5 @@ export function hasChanged(s: State, c: Command, expected: number, { ms, index }
     if (!c.hasRecord) return false;
     return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
   }
-  return state !== expected || s.jobs.startedMs(row) > ms || s.jobs.failedMs(row) > ms;
+  return state !== expected || s.jobs.fence(row) > fence;
 }

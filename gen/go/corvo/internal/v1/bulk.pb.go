@@ -39,13 +39,13 @@ type BulkStartCommand struct {
 	Blocks [][]byte `protobuf:"bytes,5,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	// Principal that started it. Empty: unknown.
 	Principal string `protobuf:"bytes,6,opt,name=principal,proto3" json:"principal,omitempty"`
-	// Skips jobs that have changed since this log time, in Unix milliseconds. 0: none.
-	UnchangedSinceMs uint64 `protobuf:"varint,7,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	// The newest fence at the time of the preview. A job with a higher one has started since.
+	UnchangedSinceFence uint64 `protobuf:"varint,7,opt,name=unchanged_since_fence,json=unchangedSinceFence,proto3" json:"unchanged_since_fence,omitempty"`
 	// Time over which the action is spread, in milliseconds.
 	SpreadMs uint64 `protobuf:"varint,8,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	// Why.
 	Note string `protobuf:"bytes,9,opt,name=note,proto3" json:"note,omitempty"`
-	// The log index at that time.
+	// The log index of a preview. Jobs that have changed since then are skipped. 0: no job is skipped.
 	UnchangedSinceIndex uint64 `protobuf:"varint,10,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
 	// Idempotency key of the public request.
 	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -125,9 +125,9 @@ func (x *BulkStartCommand) GetPrincipal() string {
 	return ""
 }
 
-func (x *BulkStartCommand) GetUnchangedSinceMs() uint64 {
+func (x *BulkStartCommand) GetUnchangedSinceFence() uint64 {
 	if x != nil {
-		return x.UnchangedSinceMs
+		return x.UnchangedSinceFence
 	}
 	return 0
 }
@@ -236,7 +236,7 @@ type BulkTaskText struct {
 	// Queues that the key of the principal is limited to. Empty: all of its namespace.
 	QueueScope string `protobuf:"bytes,8,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
 	// See BulkStartCommand.
-	UnchangedSinceMs uint64 `protobuf:"varint,9,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	UnchangedSinceFence uint64 `protobuf:"varint,9,opt,name=unchanged_since_fence,json=unchangedSinceFence,proto3" json:"unchanged_since_fence,omitempty"`
 	// See BulkStartCommand.
 	SpreadMs uint64 `protobuf:"varint,10,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	// See BulkStartCommand.
@@ -333,9 +333,9 @@ func (x *BulkTaskText) GetQueueScope() string {
 	return ""
 }
 
-func (x *BulkTaskText) GetUnchangedSinceMs() uint64 {
+func (x *BulkTaskText) GetUnchangedSinceFence() uint64 {
 	if x != nil {
-		return x.UnchangedSinceMs
+		return x.UnchangedSinceFence
 	}
 	return 0
 }
@@ -372,7 +372,7 @@ type BulkBlock struct {
 	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// One byte per job: 0 not processed, 1 done, 2 not found, 3 wrong state, 4 refused for another reason.
 	Outcomes []byte `protobuf:"bytes,4,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
-	// One byte per job: the state in which the preview found it. Only with `unchanged_since_ms`.
+	// One byte per job: the state in which the preview found it. Only with `unchanged_since_index`.
 	States        []byte `protobuf:"bytes,5,opt,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -458,7 +458,7 @@ type BulkChunkCommand struct {
 	// of older versions.
 	Once bool `protobuf:"varint,5,opt,name=once,proto3" json:"once,omitempty"`
 	// See BulkStartCommand.
-	UnchangedSinceMs uint64 `protobuf:"varint,6,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	UnchangedSinceFence uint64 `protobuf:"varint,6,opt,name=unchanged_since_fence,json=unchangedSinceFence,proto3" json:"unchanged_since_fence,omitempty"`
 	// See BulkStartCommand.
 	Note string `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
 	// See BulkStartCommand.
@@ -532,9 +532,9 @@ func (x *BulkChunkCommand) GetOnce() bool {
 	return false
 }
 
-func (x *BulkChunkCommand) GetUnchangedSinceMs() uint64 {
+func (x *BulkChunkCommand) GetUnchangedSinceFence() uint64 {
 	if x != nil {
-		return x.UnchangedSinceMs
+		return x.UnchangedSinceFence
 	}
 	return 0
 }
@@ -562,7 +562,7 @@ type BulkItem struct {
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Body of the command, as for a single job.
 	Body []byte `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
-	// Expected state. Only with `unchanged_since_ms`.
+	// Expected state. Only with `unchanged_since_index`.
 	State         uint32 `protobuf:"varint,4,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -677,15 +677,15 @@ var File_corvo_internal_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xf6\x02\n" +
+	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xf2\x02\n" +
 	"\x10BulkStartCommand\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
 	"\bpriority\x18\x03 \x01(\tR\bpriority\x12\x14\n" +
 	"\x05total\x18\x04 \x01(\x04R\x05total\x12\x16\n" +
 	"\x06blocks\x18\x05 \x03(\fR\x06blocks\x12\x1c\n" +
-	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x126\n" +
-	"\x12unchanged_since_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12%\n" +
+	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x122\n" +
+	"\x15unchanged_since_fence\x18\a \x01(\x04R\x13unchangedSinceFence\x12%\n" +
 	"\tspread_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
 	"\x04note\x18\t \x01(\tR\x04note\x122\n" +
 	"\x15unchanged_since_index\x18\n" +
@@ -694,7 +694,7 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"B\n" +
 	"\vBulkStarted\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tlog_index\x18\x02 \x01(\x04R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x9d\x03\n" +
+	"\tlog_index\x18\x02 \x01(\x04R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x99\x03\n" +
 	"\fBulkTaskText\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -705,8 +705,8 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x16\n" +
 	"\x06blocks\x18\a \x01(\rR\x06blocks\x12\x1f\n" +
 	"\vqueue_scope\x18\b \x01(\tR\n" +
-	"queueScope\x126\n" +
-	"\x12unchanged_since_ms\x18\t \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12%\n" +
+	"queueScope\x122\n" +
+	"\x15unchanged_since_fence\x18\t \x01(\x04R\x13unchangedSinceFence\x12%\n" +
 	"\tspread_ms\x18\n" +
 	" \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
 	"\x04note\x18\v \x01(\tR\x04note\x122\n" +
@@ -716,14 +716,14 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\x05times\x18\x02 \x01(\fR\x05times\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x12\x1a\n" +
 	"\boutcomes\x18\x04 \x01(\fR\boutcomes\x12\x16\n" +
-	"\x06states\x18\x05 \x01(\fR\x06states:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x02\n" +
+	"\x06states\x18\x05 \x01(\fR\x06states:\x06\x9a\xb5\x18\x02\b\x01\"\x9b\x02\n" +
 	"\x10BulkChunkCommand\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\x04R\x04task\x12\x14\n" +
 	"\x05block\x18\x02 \x01(\rR\x05block\x12\x12\n" +
 	"\x04verb\x18\x03 \x01(\rR\x04verb\x121\n" +
 	"\x05items\x18\x04 \x03(\v2\x1b.corvo.internal.v1.BulkItemR\x05items\x12\x12\n" +
-	"\x04once\x18\x05 \x01(\bR\x04once\x126\n" +
-	"\x12unchanged_since_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12\x12\n" +
+	"\x04once\x18\x05 \x01(\bR\x04once\x122\n" +
+	"\x15unchanged_since_fence\x18\x06 \x01(\x04R\x13unchangedSinceFence\x12\x12\n" +
 	"\x04note\x18\a \x01(\tR\x04note\x122\n" +
 	"\x15unchanged_since_index\x18\b \x01(\x04R\x13unchangedSinceIndex:\x06\x9a\xb5\x18\x02\b\x01\"b\n" +
 	"\bBulkItem\x12\x0e\n" +

@@ -15,7 +15,7 @@ class BulkStartCommand(_message.Message):
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     BLOCKS_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
-    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_FENCE_FIELD_NUMBER: _ClassVar[int]
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -26,12 +26,12 @@ class BulkStartCommand(_message.Message):
     total: int
     blocks: _containers.RepeatedScalarFieldContainer[bytes]
     principal: str
-    unchanged_since_ms: int
+    unchanged_since_fence: int
     spread_ms: int
     note: str
     unchanged_since_index: int
     request_id: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkStarted(_message.Message):
     __slots__ = ()
@@ -51,7 +51,7 @@ class BulkTaskText(_message.Message):
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     BLOCKS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SCOPE_FIELD_NUMBER: _ClassVar[int]
-    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_FENCE_FIELD_NUMBER: _ClassVar[int]
     SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -63,11 +63,11 @@ class BulkTaskText(_message.Message):
     principal: str
     blocks: int
     queue_scope: str
-    unchanged_since_ms: int
+    unchanged_since_fence: int
     spread_ms: int
     note: str
     unchanged_since_index: int
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ..., unchanged_since_fence: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
 
 class BulkBlock(_message.Message):
     __slots__ = ()
@@ -90,7 +90,7 @@ class BulkChunkCommand(_message.Message):
     VERB_FIELD_NUMBER: _ClassVar[int]
     ITEMS_FIELD_NUMBER: _ClassVar[int]
     ONCE_FIELD_NUMBER: _ClassVar[int]
-    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_FENCE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
     UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
     task: int
@@ -98,10 +98,10 @@ class BulkChunkCommand(_message.Message):
     verb: int
     items: _containers.RepeatedCompositeFieldContainer[BulkItem]
     once: bool
-    unchanged_since_ms: int
+    unchanged_since_fence: int
     note: str
     unchanged_since_index: int
-    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ..., unchanged_since_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ..., unchanged_since_fence: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
 
 class BulkItem(_message.Message):
     __slots__ = ()

@@ -24,9 +24,9 @@ export class BulkStartCommandReader extends Reader {
   blocksEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   principalStart = 0;
   principalEnd = 0;
-  unchangedSinceMs = -0;
-  unchangedSinceMsLo = -0;
-  unchangedSinceMsHi = -0;
+  unchangedSinceFence = -0;
+  unchangedSinceFenceLo = -0;
+  unchangedSinceFenceHi = -0;
   spreadMs = -0;
   spreadMsLo = -0;
   spreadMsHi = -0;
@@ -55,9 +55,9 @@ export class BulkStartCommandReader extends Reader {
     this.blocksCount = 0;
     this.principalStart = 0;
     this.principalEnd = 0;
-    this.unchangedSinceMs = 0;
-    this.unchangedSinceMsLo = 0;
-    this.unchangedSinceMsHi = 0;
+    this.unchangedSinceFence = 0;
+    this.unchangedSinceFenceLo = 0;
+    this.unchangedSinceFenceHi = 0;
     this.spreadMs = 0;
     this.spreadMsLo = 0;
     this.spreadMsHi = 0;
@@ -205,14 +205,14 @@ export class BulkStartCommandReader extends Reader {
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
-            this.unchangedSinceMsHi = 0;
+            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
+            this.unchangedSinceFenceHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceMsLo = this.lo;
-            this.unchangedSinceMsHi = this.hi;
+            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceFenceLo = this.lo;
+            this.unchangedSinceFenceHi = this.hi;
             pos = this.pos;
           }
           break;
@@ -313,7 +313,7 @@ export const BulkStartCommandTag = {
   total: 32,
   blocks: 42,
   principal: 50,
-  unchangedSinceMs: 56,
+  unchangedSinceFence: 56,
   spreadMs: 64,
   note: 74,
   unchangedSinceIndex: 80,
@@ -328,7 +328,7 @@ export interface BulkStartCommandInit {
   total?: number | bigint;
   blocks?: readonly (string | Uint8Array)[];
   principal?: string | Uint8Array;
-  unchangedSinceMs?: number | bigint;
+  unchangedSinceFence?: number | bigint;
   spreadMs?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
@@ -343,7 +343,7 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   if (init.total !== undefined && init.total != 0) putInt64OrBigInt(w, 32, init.total);
   if (init.blocks !== undefined) for (const one of init.blocks) putStringOrBytes(w, 42, one);
   if (init.principal !== undefined && init.principal.length > 0) putStringOrBytes(w, 50, init.principal);
-  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 56, init.unchangedSinceMs);
+  if (init.unchangedSinceFence !== undefined && init.unchangedSinceFence != 0) putInt64OrBigInt(w, 56, init.unchangedSinceFence);
   if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 64, init.spreadMs);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 74, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 80, init.unchangedSinceIndex);
@@ -466,9 +466,9 @@ export class BulkTaskTextReader extends Reader {
   blocks = -0;
   queueScopeStart = 0;
   queueScopeEnd = 0;
-  unchangedSinceMs = -0;
-  unchangedSinceMsLo = -0;
-  unchangedSinceMsHi = -0;
+  unchangedSinceFence = -0;
+  unchangedSinceFenceLo = -0;
+  unchangedSinceFenceHi = -0;
   spreadMs = -0;
   spreadMsLo = -0;
   spreadMsHi = -0;
@@ -500,9 +500,9 @@ export class BulkTaskTextReader extends Reader {
     this.blocks = 0;
     this.queueScopeStart = 0;
     this.queueScopeEnd = 0;
-    this.unchangedSinceMs = 0;
-    this.unchangedSinceMsLo = 0;
-    this.unchangedSinceMsHi = 0;
+    this.unchangedSinceFence = 0;
+    this.unchangedSinceFenceLo = 0;
+    this.unchangedSinceFenceHi = 0;
     this.spreadMs = 0;
     this.spreadMsLo = 0;
     this.spreadMsHi = 0;
@@ -677,14 +677,14 @@ export class BulkTaskTextReader extends Reader {
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
-            this.unchangedSinceMsHi = 0;
+            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
+            this.unchangedSinceFenceHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceMsLo = this.lo;
-            this.unchangedSinceMsHi = this.hi;
+            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceFenceLo = this.lo;
+            this.unchangedSinceFenceHi = this.hi;
             pos = this.pos;
           }
           break;
@@ -763,7 +763,7 @@ export const BulkTaskTextTag = {
   principal: 50,
   blocks: 56,
   queueScope: 66,
-  unchangedSinceMs: 72,
+  unchangedSinceFence: 72,
   spreadMs: 80,
   note: 90,
   unchangedSinceIndex: 96,
@@ -779,7 +779,7 @@ export interface BulkTaskTextInit {
   principal?: string | Uint8Array;
   blocks?: number;
   queueScope?: string | Uint8Array;
-  unchangedSinceMs?: number | bigint;
+  unchangedSinceFence?: number | bigint;
   spreadMs?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
@@ -795,7 +795,7 @@ export function encodeBulkTaskText(w: Writer, init: BulkTaskTextInit): void {
   if (init.principal !== undefined && init.principal.length > 0) putStringOrBytes(w, 50, init.principal);
   if (init.blocks !== undefined && init.blocks !== 0) putUint32(w, 56, init.blocks);
   if (init.queueScope !== undefined && init.queueScope.length > 0) putStringOrBytes(w, 66, init.queueScope);
-  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 72, init.unchangedSinceMs);
+  if (init.unchangedSinceFence !== undefined && init.unchangedSinceFence != 0) putInt64OrBigInt(w, 72, init.unchangedSinceFence);
   if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 80, init.spreadMs);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 90, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 96, init.unchangedSinceIndex);
@@ -976,9 +976,9 @@ export class BulkChunkCommandReader extends Reader {
   itemsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   itemsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   once = false;
-  unchangedSinceMs = -0;
-  unchangedSinceMsLo = -0;
-  unchangedSinceMsHi = -0;
+  unchangedSinceFence = -0;
+  unchangedSinceFenceLo = -0;
+  unchangedSinceFenceHi = -0;
   noteStart = 0;
   noteEnd = 0;
   unchangedSinceIndex = -0;
@@ -997,9 +997,9 @@ export class BulkChunkCommandReader extends Reader {
     this.verb = 0;
     this.itemsCount = 0;
     this.once = false;
-    this.unchangedSinceMs = 0;
-    this.unchangedSinceMsLo = 0;
-    this.unchangedSinceMsHi = 0;
+    this.unchangedSinceFence = 0;
+    this.unchangedSinceFenceLo = 0;
+    this.unchangedSinceFenceHi = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
     this.unchangedSinceIndex = 0;
@@ -1115,14 +1115,14 @@ export class BulkChunkCommandReader extends Reader {
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
-            this.unchangedSinceMsHi = 0;
+            this.unchangedSinceFence = this.unchangedSinceFenceLo = short >> 2;
+            this.unchangedSinceFenceHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
-            this.unchangedSinceMsLo = this.lo;
-            this.unchangedSinceMsHi = this.hi;
+            this.unchangedSinceFence = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceFenceLo = this.lo;
+            this.unchangedSinceFenceHi = this.hi;
             pos = this.pos;
           }
           break;
@@ -1179,7 +1179,7 @@ export const BulkChunkCommandTag = {
   verb: 24,
   items: 34,
   once: 40,
-  unchangedSinceMs: 48,
+  unchangedSinceFence: 48,
   note: 58,
   unchangedSinceIndex: 64,
 } as const;
@@ -1191,7 +1191,7 @@ export interface BulkChunkCommandInit {
   verb?: number;
   items?: readonly BulkItemInit[];
   once?: boolean;
-  unchangedSinceMs?: number | bigint;
+  unchangedSinceFence?: number | bigint;
   note?: string | Uint8Array;
   unchangedSinceIndex?: number | bigint;
 }
@@ -1210,7 +1210,7 @@ export function encodeBulkChunkCommand(w: Writer, init: BulkChunkCommandInit): v
     }
   }
   if (init.once !== undefined && init.once) putBool(w, 40, init.once);
-  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 48, init.unchangedSinceMs);
+  if (init.unchangedSinceFence !== undefined && init.unchangedSinceFence != 0) putInt64OrBigInt(w, 48, init.unchangedSinceFence);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 58, init.note);
   if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 64, init.unchangedSinceIndex);
 }

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/bulk.proto.
  */
 export const file_corvo_internal_v1_bulk: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKBAgoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRIkChJ1bmNoYW5nZWRfc2luY2VfbXMYByABKARCCIq1GAQyAm1zEhsKCXNwcmVhZF9tcxgIIAEoBEIIirUYBDICbXMSDAoEbm90ZRgJIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfaW5kZXgYCiABKAQSEgoKcmVxdWVzdF9pZBhuIAEoCToGmrUYAggBIjQKC0J1bGtTdGFydGVkEgoKAmlkGAEgASgJEhEKCWxvZ19pbmRleBgCIAEoBDoGmrUYAggBIpwCCgxCdWxrVGFza1RleHQSDgoGYWN0aW9uGAEgASgJEg0KBXF1ZXVlGAIgASgJEhAKCHByaW9yaXR5GAMgASgJEg0KBXRvdGFsGAQgASgEEhwKCmNyZWF0ZWRfbXMYBSABKARCCIq1GAQyAm1zEhEKCXByaW5jaXBhbBgGIAEoCRIOCgZibG9ja3MYByABKA0SEwoLcXVldWVfc2NvcGUYCCABKAkSJAoSdW5jaGFuZ2VkX3NpbmNlX21zGAkgASgEQgiKtRgEMgJtcxIbCglzcHJlYWRfbXMYCiABKARCCIq1GAQyAm1zEgwKBG5vdGUYCyABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAwgASgEOgaatRgCCAEiYQoJQnVsa0Jsb2NrEgwKBHNlcXMYASABKAwSDQoFdGltZXMYAiABKAwSDQoFY291bnQYAyABKA0SEAoIb3V0Y29tZXMYBCABKAwSDgoGc3RhdGVzGAUgASgMOgaatRgCCAEi0gEKEEJ1bGtDaHVua0NvbW1hbmQSDAoEdGFzaxgBIAEoBBINCgVibG9jaxgCIAEoDRIMCgR2ZXJiGAMgASgNEioKBWl0ZW1zGAQgAygLMhsuY29ydm8uaW50ZXJuYWwudjEuQnVsa0l0ZW0SDAoEb25jZRgFIAEoCBIkChJ1bmNoYW5nZWRfc2luY2VfbXMYBiABKARCCIq1GAQyAm1zEgwKBG5vdGUYByABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAggASgEOgaatRgCCAEiSgoIQnVsa0l0ZW0SCgoCYXQYASABKA0SDQoFZmxhZ3MYAiABKA0SDAoEYm9keRgDIAEoDBINCgVzdGF0ZRgEIAEoDToGmrUYAggBIikKDUJ1bGtDaHVua0RvbmUSEAoIb3V0Y29tZXMYASABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSL6AQoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfZmVuY2UYByABKAQSGwoJc3ByZWFkX21zGAggASgEQgiKtRgEMgJtcxIMCgRub3RlGAkgASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9pbmRleBgKIAEoBBISCgpyZXF1ZXN0X2lkGG4gASgJOgaatRgCCAEiNAoLQnVsa1N0YXJ0ZWQSCgoCaWQYASABKAkSEQoJbG9nX2luZGV4GAIgASgEOgaatRgCCAEilQIKDEJ1bGtUYXNrVGV4dBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSHAoKY3JlYXRlZF9tcxgFIAEoBEIIirUYBDICbXMSEQoJcHJpbmNpcGFsGAYgASgJEg4KBmJsb2NrcxgHIAEoDRITCgtxdWV1ZV9zY29wZRgIIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfZmVuY2UYCSABKAQSGwoJc3ByZWFkX21zGAogASgEQgiKtRgEMgJtcxIMCgRub3RlGAsgASgJEh0KFXVuY2hhbmdlZF9zaW5jZV9pbmRleBgMIAEoBDoGmrUYAggBImEKCUJ1bGtCbG9jaxIMCgRzZXFzGAEgASgMEg0KBXRpbWVzGAIgASgMEg0KBWNvdW50GAMgASgNEhAKCG91dGNvbWVzGAQgASgMEg4KBnN0YXRlcxgFIAEoDDoGmrUYAggBIssBChBCdWxrQ2h1bmtDb21tYW5kEgwKBHRhc2sYASABKAQSDQoFYmxvY2sYAiABKA0SDAoEdmVyYhgDIAEoDRIqCgVpdGVtcxgEIAMoCzIbLmNvcnZvLmludGVybmFsLnYxLkJ1bGtJdGVtEgwKBG9uY2UYBSABKAgSHQoVdW5jaGFuZ2VkX3NpbmNlX2ZlbmNlGAYgASgEEgwKBG5vdGUYByABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAggASgEOgaatRgCCAEiSgoIQnVsa0l0ZW0SCgoCYXQYASABKA0SDQoFZmxhZ3MYAiABKA0SDAoEYm9keRgDIAEoDBINCgVzdGF0ZRgEIAEoDToGmrUYAggBIikKDUJ1bGtDaHVua0RvbmUSEAoIb3V0Y29tZXMYASABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Starts a task. Its jobs are already selected.
@@ -64,11 +64,11 @@ export type BulkStartCommand = Message<"corvo.internal.v1.BulkStartCommand"> & {
   principal: string;
 
   /**
-   * Skips jobs that have changed since this log time, in Unix milliseconds. 0: none.
+   * The newest fence at the time of the preview. A job with a higher one has started since.
    *
-   * @generated from field: uint64 unchanged_since_ms = 7;
+   * @generated from field: uint64 unchanged_since_fence = 7;
    */
-  unchangedSinceMs: bigint;
+  unchangedSinceFence: bigint;
 
   /**
    * Time over which the action is spread, in milliseconds.
@@ -85,7 +85,7 @@ export type BulkStartCommand = Message<"corvo.internal.v1.BulkStartCommand"> & {
   note: string;
 
   /**
-   * The log index at that time.
+   * The log index of a preview. Jobs that have changed since then are skipped. 0: no job is skipped.
    *
    * @generated from field: uint64 unchanged_since_index = 10;
    */
@@ -200,9 +200,9 @@ export type BulkTaskText = Message<"corvo.internal.v1.BulkTaskText"> & {
   /**
    * See BulkStartCommand.
    *
-   * @generated from field: uint64 unchanged_since_ms = 9;
+   * @generated from field: uint64 unchanged_since_fence = 9;
    */
-  unchangedSinceMs: bigint;
+  unchangedSinceFence: bigint;
 
   /**
    * See BulkStartCommand.
@@ -268,7 +268,7 @@ export type BulkBlock = Message<"corvo.internal.v1.BulkBlock"> & {
   outcomes: Uint8Array;
 
   /**
-   * One byte per job: the state in which the preview found it. Only with `unchanged_since_ms`.
+   * One byte per job: the state in which the preview found it. Only with `unchanged_since_index`.
    *
    * @generated from field: bytes states = 5;
    */
@@ -327,9 +327,9 @@ export type BulkChunkCommand = Message<"corvo.internal.v1.BulkChunkCommand"> & {
   /**
    * See BulkStartCommand.
    *
-   * @generated from field: uint64 unchanged_since_ms = 6;
+   * @generated from field: uint64 unchanged_since_fence = 6;
    */
-  unchangedSinceMs: bigint;
+  unchangedSinceFence: bigint;
 
   /**
    * See BulkStartCommand.
@@ -381,7 +381,7 @@ export type BulkItem = Message<"corvo.internal.v1.BulkItem"> & {
   body: Uint8Array;
 
   /**
-   * Expected state. Only with `unchanged_since_ms`.
+   * Expected state. Only with `unchanged_since_index`.
    *
    * @generated from field: uint32 state = 4;
    */
