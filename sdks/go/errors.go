@@ -57,7 +57,6 @@ const (
 	InvalidJSON      Reason = "INVALID_JSON"      // A text is not valid JSON.
 	BudgetExceeded   Reason = "BUDGET_EXCEEDED"   // A budget with "reject" does not allow the cost.
 	ScopeChanged     Reason = "SCOPE_CHANGED"     // A bulk action would touch other jobs than expected.
-	DependencyCycle  Reason = "DEPENDENCY_CYCLE"  // A job would depend on a later one.
 	Unauthenticated  Reason = "UNAUTHENTICATED"   // The credential is missing or unknown.
 	PermissionDenied Reason = "FORBIDDEN"         // The credential does not allow the call.
 	Unsupported      Reason = "UNSUPPORTED"       // The server, or this client, cannot do it.

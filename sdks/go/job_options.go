@@ -181,13 +181,22 @@ func WithBatchID(id string) EnqueueOption {
 	})
 }
 
-// WithDependsOn names up to 1,000 jobs that must be completed before a worker can have this one. Default: none.
+// WithDependsOn names up to 1,000 jobs that must be completed before a worker can have this one. A job that does
+// not exist is rejected with [NotFound]. Default: none.
 func WithDependsOn(ids ...string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.DependsOn = append([]string(nil), ids...)
 		if len(ids) > 1000 {
 			return invalid("depends_on", fmt.Sprintf("must have at most 1000 jobs, not %d", len(ids)))
 		}
+		return nil
+	})
+}
+
+// WithIgnoreMissingDependencies counts a job of [WithDependsOn] as completed if it has already been deleted or purged.
+func WithIgnoreMissingDependencies() EnqueueOption {
+	return jobOption(func(job *corvov1.EnqueueRequest) error {
+		job.IgnoreMissingDependencies = true
 		return nil
 	})
 }

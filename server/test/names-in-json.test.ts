@@ -96,19 +96,11 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
         const seen = [];
         for (const id of [theirs, never]) {
           const answer = await enqueue(key, access, `{"depends_on":[" \\u006a${id.slice(1)}"]}`);
-          expect([access.method.name, answer]).toEqual([
-            access.method.name,
-            { code: "ok", said: expect.stringMatching("job_") },
-          ]);
+          // A frame reports only its first error in words.
+          const rejected = expect.stringMatching(/not found|ENQUEUE_OUTCOME_REFUSED/);
+          expect([access.method.name, answer?.said]).toEqual([access.method.name, rejected]);
           if (id === theirs) expect(await complete(acme, "mail")).toBe(theirs);
-          const found = /job_[0-9a-f]{26}/.exec(answer!.said)![0];
-          const job = (await fresh.rest.get(`jobs/${found}`, { "x-api-key": key })).json;
-          const dependencies = (await fresh.rest.get(`jobs/${found}/dependencies`, { "x-api-key": key })).json;
-          const explained = (await fresh.rest.get(`jobs/${found}/explain`, { "x-api-key": key })).json;
-          expect(dependencies.waiting).toBe(1);
-          seen.push(
-            JSON.stringify([job.chain_config, job.waiting_for, dependencies, explained.reasons]).replaceAll(id, "ID"),
-          );
+          seen.push(JSON.stringify(answer).replaceAll(id, "ID"));
         }
         expect([access.method.name, seen[0]]).toEqual([access.method.name, seen[1]]);
       }

@@ -132,7 +132,7 @@ describe.each(layouts)("$name", (layout) => {
       steps: [{ queue: "saved" }, { queue: "later" }],
       depends_on: ["job_00000000000000000000000001"],
     };
-    await add("source", { queue: "saved", chain_config, parent_id: "family" });
+    await add("source", { queue: "saved", chain_config, parent_id: "family", ignore_missing_dependencies: true });
     const backup = (await call("default", "GET", "admin/backup?namespace=source")).json;
     expect(backup.jobs).toMatchObject([{ queue: "saved", parent_id: "family", chain_config }]);
     backup.jobs[0].chain_config = { steps: [{ queue: "saved" }, { queue: "source::later" }] };

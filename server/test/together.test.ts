@@ -132,10 +132,9 @@ test("a ring cannot close: an id that is still to come is refused", async () => 
   // The same millisecond or later, with a sequence that no job has yet.
   const later = formatJobId(server.clock.nowMs() + 3_600_000, 2 ** 39);
   const answer = await server.rest.post("enqueue", { queue: "q", depends_on: [jobId, later] });
-  expect([answer.status, answer.json.field]).toEqual([409, "depends_on[1]"]);
-  expect(answer.json.error).toContain("can only depend on earlier ones");
+  expect([answer.status, answer.json.field]).toEqual([404, "depends_on[1]"]);
   expect(await refused(server.rpc.worker.enqueue({ queue: "q", dependsOn: [later] }))).toBe(
-    "9 DEPENDENCY_CYCLE depends_on[0]",
+    "5 NOT_FOUND depends_on[0]",
   );
 });
 
@@ -146,9 +145,27 @@ test("ids that nothing has: batches are refused by their field; a job that is go
   expect(await refused(batches.sealBatch({ batchId: "nope" }))).toBe("5 NOT_FOUND batch_id");
   expect(await refused(batches.getChain({ chainId: "nope" }))).toBe("5 NOT_FOUND chain_id");
   expect(await refused(batches.getDependencies({ jobId: ghost }))).toBe("5 NOT_FOUND job_id");
-  const { jobId } = await server.rpc.worker.enqueue({ queue: "blocked", dependsOn: [ghost] });
+  const gone = await server.rest.add("gone");
+  const { jobId } = await server.rpc.worker.enqueue({ queue: "blocked", dependsOn: [gone] });
+  await server.rest.delete(`jobs/${gone}`);
   const { dependsOn, waiting } = await batches.getDependencies({ jobId });
-  expect([waiting, dependsOn[0]]).toMatchObject([1, { jobId: ghost, state: "missing", met: false }]);
+  expect([waiting, dependsOn[0]]).toMatchObject([1, { jobId: gone, state: "missing", met: false }]);
+  expect((await server.rest.get(`jobs/${jobId}/explain`)).json.reasons[0]).toMatchObject({
+    message: `it waits for job ${gone}, which was deleted or purged, so it will never run`,
+    remedy: `corvo cancel ${jobId}`,
+  });
+});
+
+test("a dependency that was completed and deleted is rejected, unless the request counts it as completed", async () => {
+  const done = await server.rest.add("done");
+  await server.rest.post(`ack/${(await server.rest.take("done")).job_id}`);
+  await server.rest.delete(`jobs/${done}`);
+  const job = { queue: "after-done", depends_on: [done] };
+  const { status, json } = await server.rest.post("enqueue", job);
+  expect([status, json.code, json.field]).toEqual([404, "NOT_FOUND", "depends_on[0]"]);
+  expect(json.error).toContain("set ignore_missing_dependencies");
+  const id = await server.rest.add(job.queue, { ...job, ignore_missing_dependencies: true });
+  expect((await server.rest.take(job.queue)).job_id).toBe(id);
 });
 
 test("dependencies in the raw form: none at all is no fault, what is no list is refused; neither is an internal error", async () => {

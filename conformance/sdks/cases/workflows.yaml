@@ -148,6 +148,17 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [{ payload: 1 }] }
 
+- name: a dependency that was deleted is rejected, unless the job counts it as completed
+  steps:
+    - make: { queue: =first, is: completed }
+      as: first
+    - delete: { id: $first.id }
+    - enqueue: { queue: =q, payload: 1, options: { dependsOn: [$first.id] } }
+      fails: { reason: NOT_FOUND, field: "depends_on[0]" }
+    - enqueue: { queue: =q, payload: 2, options: { dependsOn: [$first.id], ignoreMissingDependencies: true } }
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: 2 }] }
+
 - name: a step completes its job and adds others at once
   steps:
     - make: { queue: =q, is: active }

@@ -46,6 +46,7 @@ function newJob({ queue, payload, options: o = {} }: Args): Args {
     parent_id: o.parentId,
     batch_id: o.batchId,
     depends_on: o.dependsOn,
+    ignore_missing_dependencies: o.ignoreMissingDependencies,
     request_id: o.requestId,
     agent: agent && {
       max_iterations: agent.maxIterations,

@@ -196,9 +196,7 @@ test("a job waits for jobs of its own namespace alone", () => {
   const { acme, beta, admin } = callers();
   const other = acme.enqueue({ queue: "mail" });
   const [own, late] = [beta, admin].map((one) => one.enqueue({ queue: "beta::late", dependsOn: [other] }));
-  acme.ack(acme.fetch("mail"));
-  expect(beta.fetch("late")).toBe("");
-  expect([beta.cancel(own), beta.cancel(late)]).toEqual(["done", "done"]);
+  expect([own, late]).toEqual(["NOT_FOUND", "NOT_FOUND"]);
   const first = beta.enqueue({ queue: "mail" });
   const second = beta.enqueue({ queue: "late", dependsOn: [first] });
   beta.ack(beta.fetch("mail"));

@@ -305,6 +305,7 @@ export function requestOf(args: Map<string, string>, names: TranscriptNames): En
           .split("+")
           .map((one) => names.jobId(one))
       : undefined,
+    ignoreMissingDependencies: args.has("ignore_missing"),
     chain: args.has("chain") ? chainOf(args) : undefined,
     chainId: args.has("chain_id") ? names.entityId(args.get("chain_id")!) : undefined,
     chainStep: args.has("chain_step") ? Number(args.get("chain_step")) : undefined,

@@ -38,6 +38,8 @@ export const commandFlags = {
    * `default`, but its webhooks and approval policies belong to the whole server.
    */
   confinedAdmin: 32,
+  /** The jobs come from an exported file. Those that were blocked there stay blocked, even by jobs that do not exist. */
+  imported: 64,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */

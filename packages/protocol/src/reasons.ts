@@ -57,8 +57,6 @@ const table = {
   REQUEST_TIMEOUT: { code: "deadline_exceeded", status: 408, restCode: "REQUEST_TIMEOUT" },
   // The operation is not possible in the current state.
   WRONG_STATE: { code: "failed_precondition", status: 409 },
-  // A job would depend on a job that is created after it.
-  DEPENDENCY_CYCLE: { code: "failed_precondition", status: 409 },
   // The jobs of a bulk operation have changed since its preview.
   SCOPE_CHANGED: { code: "failed_precondition", status: 409, restCode: "SCOPE_CHANGED" },
   SHARD_COUNT_MISMATCH: { code: "failed_precondition", status: 409, restCode: "SHARD_COUNT_MISMATCH" },

@@ -91,6 +91,7 @@ export function randomJob(rng: Rng): JobToAdd {
       among: rng.weighted({ active: 10, pending: 6, completed: 2, any: 4, missing: 1, forged: 1 }),
       n: rng.below(10),
     }));
+  if (job.after && job.after[0].n < 5) job.ignoreMissingDependencies = true;
   if (rng.oneIn(2))
     job.agent = {
       maxIterations: rng.pick([0, 3, -1]),

@@ -28,8 +28,9 @@ export class WorkflowInvariants {
   }
 
   /** `made`: the batch that its request created. */
-  added(jobId: string, { batchId, dependsOn, chain }: NewJob, made?: string): void {
-    if (dependsOn) this.#dependsOn.set(jobId, dependsOn);
+  added(jobId: string, { batchId, dependsOn, ignoreMissingDependencies, chain }: NewJob, made?: string): void {
+    // From the outside, it is not known which jobs were missing. The model checks that case.
+    if (dependsOn && !ignoreMissingDependencies) this.#dependsOn.set(jobId, dependsOn);
     if (chain) this.#due += chain.steps.length - 1 + (chain.onFailure ? 1 : 0) + (chain.onExit ? 1 : 0);
     const joined = made ?? batchId;
     if (!joined) return;

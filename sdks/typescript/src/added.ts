@@ -33,6 +33,7 @@ export function addedBy(r: EnqueueRequest): Added {
     agent: r.agent && limits(r.agent),
     chain: r.chain && chainOptions(r.chain),
     dependsOn: r.dependsOn.length > 0 ? r.dependsOn : undefined,
+    ignoreMissingDependencies: r.ignoreMissingDependencies || undefined,
     batchId: r.batchId || undefined,
   });
   return { queue: r.queue, payload: JSON.parse(r.payloadJson || "{}"), options };

@@ -50,8 +50,10 @@ export interface EnqueueOptions {
   agent?: AgentLimits;
   /** Steps that follow this job, each added when the one before is completed; this job is the first step. */
   chain?: ChainOptions;
-  /** Ids of up to 1,000 jobs that must be completed before this one is handed out. */
+  /** Ids of up to 1,000 jobs that must be completed before this one is handed out. A job that does not exist is rejected with `NOT_FOUND`. */
   dependsOn?: readonly string[];
+  /** Counts a job in `dependsOn` as completed if it has already been deleted or purged. Default false. */
+  ignoreMissingDependencies?: boolean;
   /** Open batch that this job joins (see `client.batches.create`). */
   batchId?: string;
 }

@@ -38,6 +38,7 @@ export function enqueueRequest(
     traceparent: options.traceparent ?? "",
     chain: options.chain ? create(ChainSchema, chainOf(queueOf(job), options.chain)) : undefined,
     dependsOn: [...(options.dependsOn ?? [])],
+    ignoreMissingDependencies: options.ignoreMissingDependencies ?? false,
     batchId: options.batchId ?? "",
     agent: agent ? create(AgentConfigSchema, agent) : undefined,
     requestId: options.requestId ?? "",

@@ -70,6 +70,7 @@ test("recorder: has the options as they were given, and no others", async () => 
     ...{ traceparent: "00-1-2-01", priority: "high", uniqueKey: "key", uniquePeriodSeconds: 1, maxAttempts: 2 },
     ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },
     ...{ tags: { a: 7 }, checkpoint: [8], parentId: "parent", dependsOn: ["other"], batchId: "batch" },
+    ignoreMissingDependencies: true,
     agent: { maxIterations: 9, maxCostUsd: 0.5, iterationTimeoutMs: 10 },
     chain: { then, onFailure: { job: "failed" }, onExit: { job: "ended" } },
   };

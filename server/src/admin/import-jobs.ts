@@ -6,7 +6,16 @@ import {
   EnqueueBatchResponseSchema,
   EnqueueOutcome,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkEnqueueBatch, isRefusal, limits, namespacePattern, type Refusal, sleep, Verb } from "@corvo/protocol";
+import {
+  checkEnqueueBatch,
+  commandFlags,
+  isRefusal,
+  limits,
+  namespacePattern,
+  type Refusal,
+  sleep,
+  Verb,
+} from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { accessOf, type BudgetPart, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -218,7 +227,7 @@ class Import {
     const { mayGoOn } = this;
     return {
       verb: Verb.ENQUEUE_BATCH,
-      flags: 0,
+      flags: commandFlags.imported,
       namespace,
       principal: "",
       requestHash: undefined,

@@ -16,6 +16,7 @@ export const explainService = (group: Group): ServiceImpl<typeof ExplainService>
     const call = callOf(context);
     const explanation = live(group, call, jobId) ?? (await finished(group, call, jobId)) ?? live(group, call, jobId);
     if (explanation === undefined) throw jobNotFound(jobId);
+    await nameMissingDependency(group, call, explanation);
     if (!group.replica.serving)
       explanation.reasons.unshift({
         code: ReasonCode.noLeader,
@@ -35,6 +36,19 @@ export const explainService = (group: Group): ServiceImpl<typeof ExplainService>
     };
   },
 });
+
+/** The engine knows only that a dependency is not live. If the archive does not have it either, no retry can help. */
+async function nameMissingDependency(group: Group, call: Call, { id, reasons }: Explanation): Promise<void> {
+  const reason = reasons.find(({ code }) => code === ReasonCode.dependencyFailed);
+  if (reason === undefined) return;
+  for (const other of reason.jobIds ?? []) {
+    if ((await findJob(group, call, other)) !== undefined) continue;
+    reason.message = `it waits for job ${other}, which was deleted or purged, so it will never run`;
+    reason.name = "missing";
+    reason.remedy = `corvo cancel ${id}`;
+    return;
+  }
+}
 
 /** The first reason why a live job is not running. Undefined: it is not live. */
 export function firstReason(group: Group, call: Call, jobId: string): ExplainReason | undefined {

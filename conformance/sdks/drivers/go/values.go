@@ -79,6 +79,8 @@ type jobOptions struct {
 	RequestID           *string
 	Agent               *agentLimits
 	Chain               *chainLinks
+
+	IgnoreMissingDependencies bool
 }
 
 func ms(n float64) time.Duration { return time.Duration(n * float64(time.Millisecond)) }
@@ -142,6 +144,9 @@ func (o jobOptions) list() []corvo.EnqueueOption {
 	text(o.BatchID, corvo.WithBatchID)
 	if len(o.DependsOn) > 0 {
 		add(corvo.WithDependsOn(o.DependsOn...))
+	}
+	if o.IgnoreMissingDependencies {
+		add(corvo.WithIgnoreMissingDependencies())
 	}
 	if o.RequestID != nil {
 		add(corvo.WithRequestID(*o.RequestID))

@@ -464,8 +464,7 @@ type EnqueueRequest struct {
 	UniqueKey string `protobuf:"bytes,101,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
 	// How long the job keeps its unique key after it was completed, in seconds. 0 or less: it releases the key at once.
 	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
-	// Total number of attempts, at most 1,000,000. 0 and 1 both mean one attempt. Absent: 3. REST also accepts the name
-	// `max_attempts`.
+	// Total number of attempts, at most 1,000,000. 0 and 1 both mean one attempt. Absent: 3.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// Growth of the delay between attempts: `exponential`, `linear`, `fixed`, `none`, or with jitter, so that jobs that
 	// failed together do not return together: `full_jitter` (between 0 and the exponential delay) or `equal_jitter`
@@ -522,13 +521,13 @@ type EnqueueRequest struct {
 	// Empty: none.
 	ChainConfigJson string `protobuf:"bytes,119,opt,name=chain_config_json,json=chainConfigJson,proto3" json:"chain_config_json,omitempty"`
 	// IDs of up to 1,000 jobs that must be completed before this job can be fetched. Until then this job is pending. A
-	// dependency that no longer exists blocks it permanently. A value that is not a job ID is an error.
+	// job that does not exist is rejected as `NOT_FOUND`, unless `ignore_missing_dependencies` is set. A value that is not
+	// a job ID is an error.
 	DependsOn []string `protobuf:"bytes,120,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	// ID of an open batch that this job joins. An unknown or sealed batch is an error. Empty: none.
 	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
 	// Delay in milliseconds before the job can be fetched, 0 to 366 days. Counted by the server's clock. Above 0, the job
-	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0. REST also accepts `delay` with a duration
-	// like `1h`.
+	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Key of this job in its namespace, up to 255 bytes. For 24 hours, an enqueue with the same key adds nothing, and its
 	// response names this job, whatever has become of it and whatever else the request says. A caller with a queue
@@ -543,9 +542,12 @@ type EnqueueRequest struct {
 	// How the job has ended, for jobs that another system has processed. It is stored with this outcome at once; no worker
 	// gets it, and nothing is sent to `callback_url`. Not allowed together with `agent`, `chain`, `depends_on`, `batch_id`,
 	// `unique_key`, `scheduled_at` or `delay_ms`. Absent: the job has not ended.
-	Ending        *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
+	// True: a job in `depends_on` that does not exist counts as completed. Use it when a dependency may already have been
+	// deleted, or purged by retention. A dependency that is deleted while this job waits still blocks it. Default: false.
+	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
+	unknownFields             protoimpl.UnknownFields
+	sizeCache                 protoimpl.SizeCache
 }
 
 func (x *EnqueueRequest) Reset() {
@@ -807,6 +809,13 @@ func (x *EnqueueRequest) GetEnding() *JobEnding {
 		return x.Ending
 	}
 	return nil
+}
+
+func (x *EnqueueRequest) GetIgnoreMissingDependencies() bool {
+	if x != nil {
+		return x.IgnoreMissingDependencies
+	}
+	return false
 }
 
 // Outcome of a job that ended in another system.
@@ -1260,7 +1269,7 @@ type EnqueueWebhookRequest struct {
 	Priority string `protobuf:"bytes,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// See EnqueueRequest.unique_key.
 	UniqueKey string `protobuf:"bytes,4,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// Total number of attempts. Absent: 3. REST also accepts the name `max_attempts`.
+	// Total number of attempts. Absent: 3.
 	MaxRetries *int32 `protobuf:"varint,5,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// See EnqueueRequest.scheduled_at.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
@@ -2855,9 +2864,11 @@ type LifecycleEnqueueItem struct {
 	// See EnqueueRequest.callback_url.
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
 	// See EnqueueRequest.ending.
-	Ending        *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
+	// See EnqueueRequest.ignore_missing_dependencies.
+	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
+	unknownFields             protoimpl.UnknownFields
+	sizeCache                 protoimpl.SizeCache
 }
 
 func (x *LifecycleEnqueueItem) Reset() {
@@ -3119,6 +3130,13 @@ func (x *LifecycleEnqueueItem) GetEnding() *JobEnding {
 		return x.Ending
 	}
 	return nil
+}
+
+func (x *LifecycleEnqueueItem) GetIgnoreMissingDependencies() bool {
+	if x != nil {
+		return x.IgnoreMissingDependencies
+	}
+	return false
 }
 
 // Response to one frame.
@@ -3431,8 +3449,8 @@ type StepRequest struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// See AckRequest.agent_status. Not allowed with `keep`.
 	AgentStatus string `protobuf:"bytes,2,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
-	// True: the worker keeps the job. The server stores the checkpoint, records the usage, adds the jobs and extends the
-	// lease like a heartbeat. Default: false.
+	// True: the worker keeps the job. The server stores the checkpoint, records the usage, adds the jobs and renews the
+	// lease for the duration that the fetch requested. Default: false.
 	Keep bool `protobuf:"varint,3,opt,name=keep,proto3" json:"keep,omitempty"`
 	// Result as JSON text, at most 256 KiB. Empty in RPC: `{}`; absent in REST: none. Not allowed with `keep`.
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
@@ -4737,18 +4755,18 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"c\n" +
 	"\tChainStep\x12!\n" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x12+\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xb1\r\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xfd\f\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12G\n" +
-	"\bpriority\x18d \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12\"\n" +
+	"\bpriority\x18d \x01(\tB\x06\x8a\xb5\x18\x02`@R\bpriority\x12&\n" +
 	"\n" +
 	"unique_key\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x122\n" +
-	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12B\n" +
-	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12d\n" +
-	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
+	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x123\n" +
+	"\vmax_retries\x18g \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AH\x00R\n" +
+	"maxRetries\x88\x01\x01\x12+\n" +
+	"\rretry_backoff\x18h \x01(\tB\x06\x8a\xb5\x18\x02`@R\fretryBackoff\x121\n" +
 	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
 	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12=\n" +
 	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12*\n" +
@@ -4775,12 +4793,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x01(\x01@\x05R\x0fchainConfigJson\x12.\n" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x0f\x8a\xb5\x18\v@\bh\xe8\a\xa2\x01\x03\x98\x01\x05R\tdependsOn\x12#\n" +
-	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x12=\n" +
-	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x121\n" +
+	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x125\n" +
+	"\bdelay_ms\x18z \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x121\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12.\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12,\n" +
-	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
+	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
 	"\v_chain_step\"\xc3\x01\n" +
 	"\tJobEnding\x12;\n" +
@@ -4814,14 +4833,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vEnqueuedJob\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\xc9\x03\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x03\n" +
 	"\x15EnqueueWebhookRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12)\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12G\n" +
-	"\bpriority\x18\x03 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12\"\n" +
+	"\bpriority\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02`@R\bpriority\x12&\n" +
 	"\n" +
-	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12B\n" +
-	"\vmax_retries\x18\x05 \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
+	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x123\n" +
+	"\vmax_retries\x18\x05 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AH\x00R\n" +
 	"maxRetries\x88\x01\x01\x12=\n" +
 	"\fscheduled_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12\x12\n" +
 	"\x04tags\x18\a \x01(\tR\x04tags\x12&\n" +
@@ -4960,7 +4979,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04acks\x18\a \x03(\v2\x16.corvo.v1.AckBatchItemR\x04acks\x12:\n" +
 	"\benqueues\x18\b \x03(\v2\x1e.corvo.v1.LifecycleEnqueueItemR\benqueues\x12!\n" +
 	"\await_ms\x18d \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06waitMs\x12\"\n" +
-	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01\"\x8c\v\n" +
+	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01\"\xcd\v\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -5002,7 +5021,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\bdelay_ms\x18z \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\adelayMs\x12(\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12,\n" +
-	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
+	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
 	"\v_chain_step\"\xdb\x02\n" +
 	"\x17LifecycleStreamResponse\x12\x1d\n" +

@@ -42,6 +42,10 @@ export const jobFlags: readonly FlagSpec[] = [
     description: "wait until this job is completed; can be repeated",
     repeated: true,
   },
+  {
+    flags: "--ignore-missing-dependencies",
+    description: "count a dependency as completed if it was already deleted or purged",
+  },
   { flags: "--batch <id>", description: "open batch of the job (corvo batch create)" },
   {
     flags: "--chain <queues>",
@@ -182,6 +186,7 @@ export async function enqueueBody(
     parent_id:
       text(flags, "parentId") === "@last" ? await singleJobId(session, "@last") : text(flags, "parentId") || undefined,
     depends_on: list(flags, "dependsOn").length > 0 ? await jobIds(session, list(flags, "dependsOn")) : undefined,
+    ignore_missing_dependencies: flags.ignoreMissingDependencies === true || undefined,
     batch_id: text(flags, "batch") || undefined,
     chain: await chainOf(session, queue, flags),
     agent: agentOf(flags),

@@ -1,20 +1,11 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
 import { visibleRecord } from "../state/archive-record.js";
 import { staleLookup, textOf } from "../state/command.js";
 import { enter, leave } from "../state/lists.js";
 import { tooMany } from "../state/namespace-quotas.js";
 import { linkNotFound } from "../state/placement.js";
-import {
-  findJob,
-  findOwnEntity,
-  isFuture,
-  isVisible,
-  keptJob,
-  notFound,
-  notLive,
-  tenantOfJob,
-} from "../state/resolve.js";
+import { findJob, findOwnEntity, isVisible, keptJob, notFound, notLive, tenantOfJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -37,6 +28,8 @@ export const EdgeNumber = { seq: 0, head: 1, prev: 2, next: 3 } as const;
 /** The server writes the caller's namespace and `::` before IDs that are not jobs of the caller. */
 const idBytesMax = limits.namespaceBytesMax + 2 + limits.entityIdBytesMax;
 
+const missingRemedy = "If the job was deleted or purged, set ignore_missing_dependencies to count it as completed";
+
 const request = new EnqueueRequestReader();
 const parentId = new JobIdReader();
 const id = new Uint8Array(jobIdBytes);
@@ -44,10 +37,11 @@ const key = new Uint8Array(16);
 const keyNumbers = new Float64Array(key.buffer);
 
 /**
- * Why a job cannot depend on these others: one of them does not exist yet (this prevents cycles), or it has too many
+ * Why a job cannot depend on these others: one of them does not exist (this also prevents cycles), or it has too many
  * dependent jobs. `staleLookup`: the state of one is not known here, so the leader must look it up.
  */
 export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
+  const mustExist = !r.ignoreMissingDependencies && (s.command.flags & commandFlags.imported) === 0;
   for (let i = 0; i < r.dependsOnCount; i++) {
     const start = r.dependsOnStart[i];
     const end = r.dependsOnEnd[i];
@@ -58,22 +52,15 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
       const text = `${s.dependentsMax} jobs already wait for job "${textOf(r.buf, start, end)}"`;
       return tooMany(text, s.dependentsMax, field.field, "depend on a job that waits for it");
     }
-    // For a confined admin, an ID that seems to lie in the future is most likely that of another namespace's job.
-    if (!s.tenant.isConfinedAdmin && isFuture(s, r.buf, start, end)) {
-      const text = `job "${textOf(r.buf, start, end)}" does not exist yet; a job can only depend on earlier ones`;
-      return refuse("DEPENDENCY_CYCLE", text, field);
+    if (mustExist && isMissing(s, r.buf, start, end)) {
+      const refusal = linkNotFound(s, `job "${textOf(r.buf, start, end)}"`, field.field);
+      return { ...refusal, message: `${refusal.message}. ${missingRemedy}` };
     }
-    const mustExist = s.tenant.inScope !== undefined || s.tenant.isConfinedAdmin;
-    if (mustExist && isMissing(s, r.buf, start, end))
-      return linkNotFound(s, `job "${textOf(r.buf, start, end)}"`, field.field);
   }
   return dependenciesUnknown(s, r) ? staleLookup : undefined;
 }
 
-/**
- * True if the tenant can see no job with this ID. A key with a queue scope may not wait for such a job: when it ends,
- * the end would tell that it existed. Neither may a confined admin, who might mean a job of another namespace.
- */
+/** True if the tenant can see no job with this ID. */
 function isMissing(s: State, buf: Uint8Array, start: number, end: number): boolean {
   const row = findJob(s, buf, start, end);
   return row === notFound || (row === notLive && stateOfFinished(s) === 0);
@@ -131,7 +118,8 @@ export function addDependencies(s: State, row: number, r: EnqueueRequestReader):
     const end = r.dependsOnEnd[i];
     const other = findJob(s, r.buf, start, end);
     const finished = other === notLive ? stateOfFinished(s) : 0;
-    if (finished === JobState.completed || !addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
+    const isIgnored = r.ignoreMissingDependencies && other < 0 && finished <= 0;
+    if (finished === JobState.completed || isIgnored || !addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
     waits++;
     if (other >= 0) setAwaited(s, other);
   }

@@ -66,11 +66,6 @@ export function keptJob(s: State, seq: number): number {
   return s.sequences.get(seq);
 }
 
-/** An ID that no job has, but that one to come could have. */
-export function isFuture(s: State, buf: Uint8Array, start: number, end: number): boolean {
-  return id.read(buf, start, end) && id.createdMs >= s.logTimeMs && id.seq40 > s.lastSeq % jobIdSequences;
-}
-
 /** False: the row was cleared, or its queue destroyed, and it waits for the sweep. */
 export function isVisible(s: State, row: number): boolean {
   const queue = s.queues.of(s.jobs.queue(row));

@@ -2,7 +2,7 @@ import type { ChainSpec, EnqueueStatus, NewJob } from "./command.js";
 import { durationMs } from "./duration.js";
 import type { Schedule } from "./schedules.js";
 import { idempotencyLock, type Job, lockName, priorityOf, type State } from "./state.js";
-import { type Chain, familyOf, joinChain } from "./workflows.js";
+import { type Chain, checkDependencies, familyOf, joinChain } from "./workflows.js";
 
 /** How long a job keeps its idempotency key, whatever becomes of it. */
 const idempotencyMs = 86_400_000;
@@ -107,6 +107,7 @@ export function addJob(state: State, given: NewJob, of?: Maker): { jobId: string
     schedule: of?.schedule,
     slotMs: of?.slotMs,
     dependsOn: [...new Set(given.dependsOn)],
+    ignoreMissingDependencies: given.ignoreMissingDependencies ?? false,
     met: new Set(),
     fence: 0,
     leaseLost: false,
@@ -128,7 +129,7 @@ function join(state: State, job: Job, { batchId, parentId, chain }: NewJob): voi
     state.families.set(familyOf(job), family);
   }
   if (chain) joinChain(state, job, chain);
-  for (const id of job.dependsOn) if (state.jobs.get(id)?.state === "completed") job.met.add(id);
+  checkDependencies(state, job);
 }
 
 /** `job_`, 16 hexadecimal digits of nanoseconds, 10 of the low 40 bits of the creation sequence. */

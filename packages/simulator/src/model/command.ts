@@ -69,6 +69,7 @@ export interface NewJob {
    */
   raw?: { chainId: string; step?: number; config: string };
   dependsOn?: string[];
+  ignoreMissingDependencies?: boolean;
 }
 
 /** One job of a chain. An empty payload: none. */

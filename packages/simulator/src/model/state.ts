@@ -109,6 +109,7 @@ export interface Job {
   schedule?: Schedule;
   slotMs?: number;
   dependsOn: string[];
+  ignoreMissingDependencies: boolean;
   /** Dependencies that were completed when it was added or while it waited. They stay met. */
   met: Set<string>;
   /** Fence of its last lease. */

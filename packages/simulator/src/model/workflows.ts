@@ -237,8 +237,13 @@ export function revived(state: State, job: Job): void {
   const chain = job.chainSpec && chainOf(state, job);
   if (chain && chain.cursor === (job.chainStep ?? 0)) Object.assign(chain, { state: "running", endedMs: undefined });
   // A job that was leased once has no open dependencies. For others, the dependencies are checked again.
-  if (job.startedMs === undefined)
-    job.met = new Set(job.dependsOn.filter((id) => state.jobs.get(id)?.state === "completed"));
+  if (job.startedMs === undefined) checkDependencies(state, job);
+}
+
+/** A dependency is met if it is completed, or if it does not exist and the job ignores such dependencies. */
+export function checkDependencies(state: State, job: Job): void {
+  const isMet = (other?: Job): boolean => (other ? other.state === "completed" : job.ignoreMissingDependencies);
+  job.met = new Set(job.dependsOn.filter((id) => isMet(state.jobs.get(id))));
 }
 
 /** The namespace of a queue, by its name in the whole server. */
@@ -286,7 +291,7 @@ export function ended(job: Job): boolean {
 /** Why a job cannot have these relations. */
 export function cannotJoin(
   state: State,
-  { batchId, dependsOn }: NewJob,
+  { batchId, dependsOn, ignoreMissingDependencies }: NewJob,
 ): Extract<Outcome, { kind: "refused" }> | undefined {
   const batch = batchId ? state.batches.get(batchId) : undefined;
   if (batchId && !batch)
@@ -298,8 +303,10 @@ export function cannotJoin(
       reason: "WRONG_STATE",
       message: `batch "${batchId}" is sealed`,
     };
-  const future = dependsOn?.some((id) => isToCome(state, id));
-  return future ? { kind: "refused", code: "failed_precondition", reason: "DEPENDENCY_CYCLE" } : undefined;
+  const missing = ignoreMissingDependencies ? undefined : dependsOn?.find((id) => !state.jobs.has(id));
+  if (missing === undefined) return undefined;
+  const message = `job "${missing}" not found. If the job was deleted or purged, set ignore_missing_dependencies to count it as completed`;
+  return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message };
 }
 
 /**
@@ -312,13 +319,6 @@ export function forget(state: State, endedBeforeMs: number): void {
   for (const [id, { fates, completedMs }] of state.batches) if (over(fates, completedMs)) state.batches.delete(id);
   for (const [id, { fates, endedMs }] of state.families) if (over(fates, endedMs)) state.families.delete(id);
   state.chains = state.chains.filter(({ endedMs }) => (endedMs ?? Infinity) >= endedBeforeMs);
-}
-
-/** True if a future job could get this ID: its number is not reached yet, and its time is not over. */
-function isToCome(state: State, id: string): boolean {
-  if (!/^job_[0-9a-f]{26}$/.test(id)) return false;
-  const createdMs = BigInt(`0x${id.slice(4, 20)}`) / 1_000_000n;
-  return createdMs >= BigInt(state.nowMs) && Number.parseInt(id.slice(20), 16) > state.jobsCreated;
 }
 
 export function countsOf(fates: Fates): CountsRecord {

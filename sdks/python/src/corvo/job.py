@@ -47,7 +47,8 @@ class JobOptions(TypedDict, total=False):
         checkpoint: What the first attempt finds as its last checkpoint, at most 256 KiB as JSON.
         parent_id: ID of the job that this one belongs to.
         batch_id: Open batch that the job joins. See `client.batches`.
-        depends_on: IDs of up to 1,000 jobs that must be completed first.
+        depends_on: IDs of up to 1,000 jobs that must be completed first. A job that does not exist is an error.
+        ignore_missing_dependencies: Counts a job in `depends_on` as completed if it was already deleted or purged.
         chain: Jobs that follow this one.
         agent: Makes it an agent job, which runs in iterations.
         traceparent: W3C trace context for the worker. Default: that of the active OpenTelemetry span.
@@ -68,6 +69,7 @@ class JobOptions(TypedDict, total=False):
     parent_id: str
     batch_id: str
     depends_on: Sequence[str]
+    ignore_missing_dependencies: bool
     chain: Chain
     agent: Agent
     traceparent: str

@@ -67,6 +67,7 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
         parent_id=options.get("parent_id", ""),
         batch_id=options.get("batch_id", ""),
         depends_on=options.get("depends_on", ()),
+        ignore_missing_dependencies=options.get("ignore_missing_dependencies", False),
         traceparent=options.get("traceparent") or active_traceparent(),
         request_id=short("request_id", options.get("request_id", ""), 128),
     )

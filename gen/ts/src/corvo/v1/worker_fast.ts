@@ -589,6 +589,7 @@ export class EnqueueRequestReader extends Reader {
   endingStart = 0;
   endingEnd = 0;
   hasEnding = false;
+  ignoreMissingDependencies = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -669,6 +670,7 @@ export class EnqueueRequestReader extends Reader {
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
+    this.ignoreMissingDependencies = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1277,6 +1279,22 @@ export class EnqueueRequestReader extends Reader {
           this.hasEnding = true;
           break;
         }
+        case 137: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.ignoreMissingDependencies = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.ignoreMissingDependencies = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -1337,6 +1355,7 @@ export const EnqueueRequestTag = {
   idempotencyKey: 1050,
   callbackUrl: 1058,
   ending: 1066,
+  ignoreMissingDependencies: 1096,
 } as const;
 
 /** What `encodeEnqueueRequest` writes. What is absent or zero is not written. */
@@ -1374,6 +1393,7 @@ export interface EnqueueRequestInit {
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
   ending?: JobEndingInit;
+  ignoreMissingDependencies?: boolean;
 }
 
 let agentOfEnqueueRequest = 0;
@@ -1430,6 +1450,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
     encodeJobEnding(w, init.ending);
     endingOfEnqueueRequest = endMessage(w, at);
   }
+  if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -5471,6 +5492,7 @@ export class LifecycleEnqueueItemReader extends Reader {
   endingStart = 0;
   endingEnd = 0;
   hasEnding = false;
+  ignoreMissingDependencies = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5551,6 +5573,7 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
+    this.ignoreMissingDependencies = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -6159,6 +6182,22 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.hasEnding = true;
           break;
         }
+        case 137: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.ignoreMissingDependencies = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.ignoreMissingDependencies = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
@@ -6219,6 +6258,7 @@ export const LifecycleEnqueueItemTag = {
   idempotencyKey: 1050,
   callbackUrl: 1058,
   ending: 1066,
+  ignoreMissingDependencies: 1096,
 } as const;
 
 /** What `encodeLifecycleEnqueueItem` writes. What is absent or zero is not written. */
@@ -6256,6 +6296,7 @@ export interface LifecycleEnqueueItemInit {
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
   ending?: JobEndingInit;
+  ignoreMissingDependencies?: boolean;
 }
 
 let agentOfLifecycleEnqueueItem = 0;
@@ -6312,6 +6353,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
     encodeJobEnding(w, init.ending);
     endingOfLifecycleEnqueueItem = endMessage(w, at);
   }
+  if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
