@@ -90,6 +90,21 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     await fetch.catch(() => {});
   });
 
+  it("says that all workers are busy, however long their jobs run", async () => {
+    const [, , id] = [await server.rest.add("busy"), await server.rest.add("busy"), await server.rest.add("busy")];
+    const take = () => server.rest.post("fetch", { queues: ["busy"], worker_id: "b", hostname: "h", timeout: 600 });
+    await server.rest.post("heartbeat", { worker: { worker_id: "b", hostname: "h", slots: 2, queues: ["busy"] } });
+    await take();
+    expect(codes(await explain(id))).toEqual(["in_line"]);
+    await take();
+    await server.advance(100_000);
+    expect((await explain(id)).reasons).toEqual([
+      { code: "workers_busy", message: "all workers are busy (2 of 2 slots)", limit: 2, current: 2, workers: ["b"] },
+    ]);
+    const queues: { name: string }[] = (await server.rest.get("queues")).json;
+    expect(queues.find(({ name }) => name === "busy")).toMatchObject({ why: { code: "workers_busy" } });
+  });
+
   it("places are exact, an answer takes little also where the line is long, and the estimate comes from what was measured", async () => {
     const ids: string[] = [];
     for (let i = 0; i < 8; i++) {

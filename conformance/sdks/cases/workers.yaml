@@ -286,3 +286,16 @@
     - progress: { run: $run.run, value: 5 }
       fails: INVALID_JSON
     - finish: { run: $run.run, outcome: { return: 1 } }
+
+- name: explain says that the only worker is busy
+  steps:
+    - work: { worker: =w, options: { concurrency: 1 }, handlers: [{ queue: =q }] }
+    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }
+      as: added
+    - event: { event: started, worker: =w }
+      as: first
+    - explain: { id: $added.jobs.1.id }
+      gives: { reasons: [{ code: workers_busy }] }
+      eventually: true
+    - stop: { worker: =w }
+    - finish: { run: $first.run, outcome: { return: 1 } }

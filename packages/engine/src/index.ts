@@ -13,7 +13,7 @@ export type { UsageGrouping, UsageTotals, UsageWalk } from "./budget/usage-walk.
 export { BulkState, type BulkTaskRecord, bulkOutcomeNames, bulkStateNames } from "./bulk/bulk.js";
 export type { DocumentRecord } from "./documents/records.js";
 export { Engine, type OutcomeSink } from "./engine.js";
-export { type Explanation, type Reason, ReasonCode } from "./explain/index.js";
+export { type Explanation, type Reason, ReasonCode, type SlotsOf } from "./explain/index.js";
 export { InvariantBroken } from "./invariant.js";
 export { ProgramTooOld } from "./level.js";
 export { type MemberRecord, Standing } from "./members/records.js";

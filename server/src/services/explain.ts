@@ -58,7 +58,8 @@ export function firstReason(group: Group, call: Call, jobId: string): ExplainRea
 
 function live(group: Group, call: Call, jobId: string): Explanation | undefined {
   const id = parseJobId(jobId);
-  const found = id && readsOf(group, call).explain(id, group.nowMs(), (queue) => group.replica.waiters.has(queue));
+  const fetchWaits = (queue: string): boolean => group.replica.waiters.has(queue);
+  const found = id && readsOf(group, call).explain(id, group.nowMs(), fetchWaits, group.workers.slotsOf);
   return found?.id === jobId ? found : undefined;
 }
 

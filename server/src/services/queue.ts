@@ -68,7 +68,7 @@ export function* queueRows(
   const { waiters } = group.replica;
   const reads = readsOf(group, call);
   const nowMs = group.clock.nowMs();
-  for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name), only))
+  for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name), group.workers.slotsOf, only))
     yield {
       ...queue,
       workers: workers.get(queue.name) ?? 0,

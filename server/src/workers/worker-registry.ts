@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
+import type { SlotsOf } from "@corvo/engine";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { namespaceIn } from "@corvo/protocol";
+import { decodeUtf8, namespaceIn } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
+import { defaultNamespace } from "../auth/principal.js";
 
 /** Data of a worker apart from its jobs. Times are Unix milliseconds of this node's clock. */
 export interface ReportedWorker {
@@ -104,6 +106,11 @@ export class WorkerRegistry {
     const owner = namespace || namespaceOf(facts.queues);
     this.remove(owner, workerKey(owner, facts.workerId, facts.hostname));
   }
+
+  readonly slotsOf: SlotsOf = ({ id, host }, namespace) => {
+    const owner = namespace === defaultNamespace ? "" : namespace;
+    return this.reported.get(owner)?.get(workerKey(owner, decodeUtf8(id), decodeUtf8(host)))?.facts.slots ?? 0;
+  };
 
   /** True if a worker of this namespace (empty: `default`) sent a request within the last hour, on any host. */
   has(namespace: string, id: string): boolean {

@@ -59,7 +59,7 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_NO_WORKER ExplainReasonCode = 12
 	// It waits for its dependencies in `job_ids`. `current` of `limit` are completed.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_JOBS ExplainReasonCode = 13
-	// A dependency can no longer be completed: `job_ids`.
+	// A dependency can no longer be completed: `job_ids`. `name` is `missing` if one of them no longer exists.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_DEPENDENCY_FAILED ExplainReasonCode = 14
 	// The budget `name` is used up. `until`: when it is reset.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_BUDGET_SPENT ExplainReasonCode = 15
@@ -73,6 +73,9 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_NO_LEADER ExplainReasonCode = 19
 	// Its batch or schedule holds it back: `name`.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_HELD_BACK ExplainReasonCode = 20
+	// Every worker of its queue is running as many jobs as it has slots. `current` of `limit` slots are in use, and `workers`
+	// names some of the workers. A list of queues leaves these details out.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_WORKERS_BUSY ExplainReasonCode = 21
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -99,6 +102,7 @@ var (
 		18: "EXPLAIN_REASON_CODE_EXPIRES",
 		19: "EXPLAIN_REASON_CODE_NO_LEADER",
 		20: "EXPLAIN_REASON_CODE_HELD_BACK",
+		21: "EXPLAIN_REASON_CODE_WORKERS_BUSY",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -122,6 +126,7 @@ var (
 		"EXPLAIN_REASON_CODE_EXPIRES":                18,
 		"EXPLAIN_REASON_CODE_NO_LEADER":              19,
 		"EXPLAIN_REASON_CODE_HELD_BACK":              20,
+		"EXPLAIN_REASON_CODE_WORKERS_BUSY":           21,
 	}
 )
 
@@ -512,7 +517,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\apending\x18\a \x01(\x03R\apending\x12&\n" +
 	"\x0frate_per_second\x18\b \x01(\x01R\rratePerSecond\x12H\n" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\x95\x06\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xbb\x06\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -535,7 +540,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x1dEXPLAIN_REASON_CODE_GUARDRAIL\x10\x11\x12\x1f\n" +
 	"\x1bEXPLAIN_REASON_CODE_EXPIRES\x10\x12\x12!\n" +
 	"\x1dEXPLAIN_REASON_CODE_NO_LEADER\x10\x13\x12!\n" +
-	"\x1dEXPLAIN_REASON_CODE_HELD_BACK\x10\x142\x98\x01\n" +
+	"\x1dEXPLAIN_REASON_CODE_HELD_BACK\x10\x14\x12$\n" +
+	" EXPLAIN_REASON_CODE_WORKERS_BUSY\x10\x152\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +

@@ -35,6 +35,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_EXPIRES: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_NO_LEADER: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_HELD_BACK: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_WORKERS_BUSY: _ClassVar[ExplainReasonCode]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -56,6 +57,7 @@ EXPLAIN_REASON_CODE_GUARDRAIL: ExplainReasonCode
 EXPLAIN_REASON_CODE_EXPIRES: ExplainReasonCode
 EXPLAIN_REASON_CODE_NO_LEADER: ExplainReasonCode
 EXPLAIN_REASON_CODE_HELD_BACK: ExplainReasonCode
+EXPLAIN_REASON_CODE_WORKERS_BUSY: ExplainReasonCode
 
 class ExplainReason(_message.Message):
     __slots__ = ()

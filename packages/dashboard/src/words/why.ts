@@ -18,6 +18,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return current > 0n ? `${exact(current)} ahead${left && `, about ${left}`}` : "next in line";
     case Code.CONCURRENCY_LIMIT:
       return `all ${exact(limit)} slots busy`;
+    case Code.WORKERS_BUSY:
+      return "all workers busy";
     case Code.THROTTLED:
       return `rate limit${left && `, about ${left}`}`;
     case Code.QUEUE_PAUSED:

@@ -6,11 +6,20 @@ import { JobState, jobStateNames } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { budgetSpent, heldByRule, waitsForJobs } from "./of-others.js";
 import { expires, held, retryBackoff, running, scheduled } from "./of-the-job.js";
-import { concurrencyLimit, hasWorker, inLine, noWorker, paused, ready, throttled } from "./of-the-queue.js";
+import {
+  concurrencyLimit,
+  hasWorker,
+  inLine,
+  noWorker,
+  paused,
+  ready,
+  throttled,
+  workersBusy,
+} from "./of-the-queue.js";
 import { placeOf } from "./place.js";
-import { type Asked, type Reason, ReasonCode } from "./reason.js";
+import { type Asked, type Reason, ReasonCode, type SlotsOf } from "./reason.js";
 
-export { type Asked, type Reason, ReasonCode, type ReasonFinder } from "./reason.js";
+export { type Asked, type Reason, ReasonCode, type ReasonFinder, type SlotsOf } from "./reason.js";
 
 /**
  * All reasons that can keep a job from running, in the order in which people should see them: first those that need an
@@ -27,6 +36,7 @@ const finders = [
   paused,
   concurrencyLimit,
   throttled,
+  workersBusy,
   noWorker,
   inLine,
   expires,
@@ -53,13 +63,21 @@ const passing: ReadonlySet<number> = new Set([
   ReasonCode.inLine,
   ReasonCode.concurrencyLimit,
   ReasonCode.throttled,
+  ReasonCode.workersBusy,
   ReasonCode.scheduled,
   ReasonCode.retryBackoff,
   ReasonCode.expires,
 ]);
 
 /** Why a live job is not running. Changes nothing. */
-export function explain(s: State, tenant: Tenant, row: number, clockMs: number, fetchWaits: boolean): Explanation {
+export function explain(
+  s: State,
+  tenant: Tenant,
+  row: number,
+  clockMs: number,
+  fetchWaits: boolean,
+  slotsOf: SlotsOf,
+): Explanation {
   const { jobs } = s;
   const queue = s.queues.of(jobs.queue(row));
   const state = jobs.state(row);
@@ -74,6 +92,7 @@ export function explain(s: State, tenant: Tenant, row: number, clockMs: number, 
     state,
     nowMs,
     fetchWaits,
+    slotsOf,
     place,
   };
   const reasons: Reason[] = [];
@@ -92,7 +111,7 @@ export function explain(s: State, tenant: Tenant, row: number, clockMs: number, 
 }
 
 /** What keeps the jobs of a queue from starting, in the same order. */
-const queueFinders = [paused, concurrencyLimit, throttled, noWorker] as const;
+const queueFinders = [paused, concurrencyLimit, throttled, workersBusy, noWorker] as const;
 
 /** Why the next job of a queue does not start. Undefined: nothing blocks it, or no job is pending in a queue that works. */
 export function explainQueue(
@@ -101,6 +120,7 @@ export function explainQueue(
   queue: Queue,
   clockMs: number,
   fetchWaits: boolean,
+  slotsOf: SlotsOf,
 ): Reason | undefined {
   const reasons: Reason[] = [];
   const asked: Asked = {
@@ -112,6 +132,7 @@ export function explainQueue(
     state: JobState.pending,
     nowMs: Math.max(clockMs, s.logTimeMs),
     fetchWaits,
+    slotsOf,
     place: queue.pending === 0 ? 0 : 1,
     isBrief: true,
   };

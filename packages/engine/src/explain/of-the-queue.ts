@@ -76,9 +76,31 @@ export function throttled({ queue, name, place, nowMs }: Asked, found: Reason[])
   });
 }
 
+/** A worker without a free slot does not fetch. A worker without jobs does not count: if it were there, it would fetch. */
+export function workersBusy(asked: Asked, found: Reason[]): void {
+  const { s, queue } = asked;
+  if (asked.place === 0 || asked.fetchWaits) return;
+  const busy = [...workersOf(asked)].filter((worker) => worker.jobs > 0);
+  let slots = 0;
+  for (const worker of busy) {
+    const own = asked.slotsOf(worker, s.namespaceNames[queue.namespace]);
+    if (own === 0 || worker.jobs < own) return;
+    slots += own;
+  }
+  if (slots === 0) return;
+  const code = ReasonCode.workersBusy;
+  // A brief search may have missed some workers, so it gives no numbers.
+  if (asked.isBrief === true) return void found.push({ code, message: "all workers are busy" });
+  const workers = busy.slice(0, listedMax).map((worker) => textOf(worker.name, 0, worker.idBytes));
+  const message = `all workers are busy (${slots} of ${slots} slots)`;
+  found.push({ code, message, limit: slots, current: slots, workers });
+}
+
 export function noWorker(asked: Asked, found: Reason[]): void {
   const { queue, name, nowMs } = asked;
   if (!concerns(asked) || asked.fetchWaits || nowMs - queue.askedMs <= askedAgoMsMax) return;
+  // Busy workers can go without a fetch for as long as their jobs run.
+  if (found.some(({ code }) => code === ReasonCode.workersBusy)) return;
   const known = lastWorker(asked);
   const worker = known === undefined ? "" : textOf(known.name, 0, known.idBytes);
   const atMs = Math.max(queue.askedMs, known?.heardMs ?? 0);
@@ -100,11 +122,16 @@ export function hasWorker(asked: Asked): boolean {
 }
 
 /** The most recently seen worker of the queue, among those seen since `sinceMs`. */
-function lastWorker({ s, queue, isBrief }: Asked, sinceMs = 0): Worker | undefined {
+function lastWorker(asked: Asked, sinceMs = 0): Worker | undefined {
+  const [worker] = workersOf(asked, sinceMs);
+  return worker;
+}
+
+/** The workers of the queue that were seen since `sinceMs`, the most recent first. */
+function* workersOf({ s, queue, isBrief }: Asked, sinceMs = 0): Generator<Worker> {
   let left = isBrief === true ? workersSearchedBriefly : workersSearched;
   for (let one = s.workers.lastHeard; one !== undefined && one.heardMs >= sinceMs && left-- > 0; one = one.older)
-    if (fetchesFrom(one, queue)) return one;
-  return undefined;
+    if (fetchesFrom(one, queue)) yield one;
 }
 
 /** True if the last fetch of the worker named the queue, with or without its namespace. */

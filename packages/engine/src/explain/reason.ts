@@ -1,5 +1,6 @@
 import type { State } from "../state/state.js";
 import type { Queue } from "../tables/queues.js";
+import type { Worker } from "../tables/workers.js";
 
 /** Numbers of corvo.v1.ExplainReasonCode. */
 export const ReasonCode = {
@@ -23,6 +24,7 @@ export const ReasonCode = {
   expires: 18,
   noLeader: 19,
   heldBack: 20,
+  workersBusy: 21,
 } as const;
 
 /**
@@ -46,6 +48,9 @@ export interface Reason {
   remedy?: string;
 }
 
+/** The number of jobs that a worker can run at a time, which it reports outside the log. 0: unknown. */
+export type SlotsOf = (worker: Pick<Worker, "id" | "host">, namespace: string) => number;
+
 /** The job in question, and what this node knows in addition to the state. */
 export interface Asked {
   readonly s: State;
@@ -60,6 +65,7 @@ export interface Asked {
   readonly nowMs: number;
   /** True: a fetch is waiting for the queue. */
   readonly fetchWaits: boolean;
+  readonly slotsOf: SlotsOf;
   /** 1: next in line. 0: not pending. */
   readonly place: number;
   /** True: for a list of queues, so details that take longer to find are left out. */

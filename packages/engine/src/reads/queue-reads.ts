@@ -1,3 +1,4 @@
+import type { SlotsOf } from "../explain/index.js";
 import { findQueueOf, reaches } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { CountRecord } from "../tables/counters.js";
@@ -82,9 +83,14 @@ export class QueueReads extends EntityReads {
    * The same with what happens in them now, in any order. `fetchWaits`: true if a fetch is waiting for the queue with
    * this full name. With `name`, returns only that queue, if it exists.
    */
-  queueActivity(nowMs: number, fetchWaits: (queue: string) => boolean, name?: string): Iterable<QueueActivity> {
+  queueActivity(
+    nowMs: number,
+    fetchWaits: (queue: string) => boolean,
+    slotsOf: SlotsOf = () => 0,
+    name?: string,
+  ): Iterable<QueueActivity> {
     const only = name === undefined ? undefined : [this.queueNamed(name) ?? []].flat();
-    return queueActivity(this.state, this.tenant, nowMs, fetchWaits, only);
+    return queueActivity(this.state, this.tenant, nowMs, fetchWaits, slotsOf, only);
   }
   /** Pending jobs of a queue by priority, the highest first. Undefined: the queue does not exist. */
   pendingByPriority(queue: string): number[] | undefined {

@@ -3,7 +3,7 @@ import { formatJobId, type Refusal, Verb } from "@corvo/protocol";
 import { archivedRecords, type IterationInfo, iterationInfo, liveRecords } from "../agent/iterations.js";
 import { recordDependencies, requestDependencies } from "../batch/archive-lookups.js";
 import { stillWaits, waitingFor } from "../batch/dependencies.js";
-import { type Explanation, explain } from "../explain/index.js";
+import { type Explanation, explain, type SlotsOf } from "../explain/index.js";
 import { nextTimerMs } from "../leader/tick.js";
 import { staleLookup } from "../state/command.js";
 import type { Histograms } from "../state/histograms.js";
@@ -257,11 +257,12 @@ export class Reads extends BriefReads {
     id: { createdMs: number; seq40: number },
     nowMs: number,
     fetchWaits: (queue: string) => boolean,
+    slotsOf: SlotsOf = () => 0,
   ): Explanation | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
-    return row < 0
-      ? undefined
-      : explain(this.state, this.tenant, row, nowMs, fetchWaits(this.state.queues.of(this.state.jobs.queue(row)).name));
+    if (row < 0) return undefined;
+    const queue = this.state.queues.of(this.state.jobs.queue(row));
+    return explain(this.state, this.tenant, row, nowMs, fetchWaits(queue.name), slotsOf);
   }
 
   /** True if the job was deleted and that is still remembered. */

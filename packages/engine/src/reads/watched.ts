@@ -1,5 +1,5 @@
 import { formatJobId } from "@corvo/protocol";
-import { explainQueue, type Reason } from "../explain/index.js";
+import { explainQueue, type Reason, type SlotsOf } from "../explain/index.js";
 import { isVisible, reaches } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
@@ -31,6 +31,7 @@ export function* queueActivity(
   tenant: Tenant,
   nowMs: number,
   fetchWaits: (queue: string) => boolean,
+  slotsOf: SlotsOf,
   queues: Iterable<Queue> = s.queues.bySerial.values(),
 ): Generator<QueueActivity> {
   for (const queue of queues) {
@@ -42,7 +43,7 @@ export function* queueActivity(
       startedPerSecond: rate("started"),
       completedPerSecond: rate("completed"),
       failedPerSecond: rate("failed"),
-      why: explainQueue(s, tenant, queue, nowMs, fetchWaits(queue.name)),
+      why: explainQueue(s, tenant, queue, nowMs, fetchWaits(queue.name), slotsOf),
     };
   }
 }
