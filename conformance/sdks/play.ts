@@ -18,8 +18,6 @@ type Made = Record<string, unknown>;
 const waitMsMax = 60_000;
 /** How long a fetch waits for a job that is already there. Only a busy machine needs this. */
 const fetchMs = 10_000;
-/** A heartbeat keeps a lease for at least this time. */
-const renewalMs = 60_000;
 let played = 0;
 
 /** Verbs of the runner, which no driver knows. */
@@ -35,9 +33,9 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Waits in real time, where a thing must not happen. */
   pause: (_, { value }) => sleep(Number(value)),
-  /** Waits until a heartbeat has come for a job since the clock was moved. The driver is not asked. */
-  renewed: ({ bed, scope }, { id }) =>
-    until("the lease is not renewed", async () => (await bed.leaseEndMs(String(id))) >= scope.nowMs + renewalMs),
+  /** Waits until a heartbeat has renewed a lease for `forMs` since the clock was moved. The driver is not asked. */
+  renewed: ({ bed, scope }, { id, forMs }) =>
+    until("the lease is not renewed", async () => (await bed.leaseEndMs(String(id))) === scope.nowMs + Number(forMs)),
   /** Waits until a queue has a pending job. The driver is not asked. */
   stored: ({ bed }, { queue }) => until("no job is stored", async () => (await bed.pending(String(queue))) > 0),
   /** Waits until the server has noticed the end of all fetches. */

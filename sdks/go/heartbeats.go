@@ -51,7 +51,7 @@ func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Dur
 	defer cancel()
 	request := &corvov1.HeartbeatRequest{Worker: w.facts(), Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for _, d := range jobs {
-		request.Jobs[d.ID] = &corvov1.HeartbeatJobUpdate{Fence: d.Fence}
+		request.Jobs[d.ID] = &corvov1.HeartbeatJobUpdate{Fence: d.Fence, LeaseDuration: leaseSeconds(d.Lease)}
 	}
 	answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
 	if err != nil {
@@ -82,7 +82,7 @@ func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) (
 	for part := range slices.Chunk(jobs, jobsPerHeartbeat) {
 		request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(part))}
 		for _, job := range part {
-			request.Jobs[job.JobId] = &corvov1.HeartbeatJobUpdate{Fence: job.Fence}
+			request.Jobs[job.JobId] = &corvov1.HeartbeatJobUpdate{Fence: job.Fence, LeaseDuration: job.LeaseDuration}
 		}
 		answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
 		if err != nil {

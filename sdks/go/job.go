@@ -154,7 +154,7 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 	}
 	ctx, cancel := lastWords(ctx)
 	defer cancel()
-	beat.Fence = d.Fence
+	beat.Fence, beat.Lease = d.Fence, d.Lease
 	beaten, err := d.client.Heartbeat(ctx, map[string]Beat{d.ID: beat})
 	if err != nil {
 		return Beaten{}, err

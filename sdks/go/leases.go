@@ -49,7 +49,7 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 		Queues:        o.Queues,
 		WorkerId:      o.WorkerID,
 		Hostname:      o.Hostname,
-		LeaseDuration: int32(math.Ceil(o.Lease.Seconds())),
+		LeaseDuration: leaseSeconds(o.Lease),
 		Count:         int32(max(1, o.Count)),
 	}
 	if _, ok := ctx.Deadline(); !ok {
@@ -232,6 +232,9 @@ func releaseRequest(id string, o ReleaseOptions) (*corvov1.ReleaseRequest, error
 type Beat struct {
 	// Fence of the delivery. See AckOptions.Fence.
 	Fence uint64
+	// Lease is how long the lease lasts from now on, at most 24h. Pass the Lease of the delivery. 0: 60s, or the lease of
+	// the fetch if that is longer.
+	Lease time.Duration
 	// Progress is shown to people: a value whose JSON is an object. nil: keeps the last one.
 	Progress any
 	// Checkpoint is for the next attempt: a value whose JSON is an object, at most 256 KiB. nil: keeps the last one.
@@ -254,7 +257,7 @@ type Beaten struct {
 func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[string]Beaten, error) {
 	request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for id, beat := range jobs {
-		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, Usage: beat.Usage.wire()}
+		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: leaseSeconds(beat.Lease), Usage: beat.Usage.wire()}
 		var err error
 		if update.ProgressJson, err = objectText("progress", beat.Progress); err != nil {
 			return nil, err
@@ -274,6 +277,8 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[strin
 	}
 	return beaten, nil
 }
+
+func leaseSeconds(lease time.Duration) int32 { return int32(math.Ceil(lease.Seconds())) }
 
 func beatenOf(job *corvov1.HeartbeatJobResponse) Beaten {
 	return Beaten{job.Status != "ok", timeOf(job.LeaseExpiresAt), job.BudgetExceeded}

@@ -189,3 +189,20 @@
       as: job
     - do: { verb: $verb, id: $job.id, fence: $job.fence, error: no, requestId: =r }
     - do: { verb: $verb, id: $job.id, fence: $job.fence, error: no, requestId: =r }
+
+- name: "{verb} in a handler renews a short lease for its own length"
+  each:
+    - { verb: progress, value: { done: 1 } }
+    - { verb: checkpoint, value: [1] }
+    - { verb: usage, value: null }
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 45 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - advance: 1000
+    - do: { verb: $verb, run: $run.run, value: $value, usage: { costUsd: 0.1 } }
+    - job: { id: $job.id }
+      gives: { leaseExpiresAt: $now+45000 }
+    - finish: { run: $run.run, outcome: { return: 1 } }

@@ -160,7 +160,7 @@
       as: run
     - block: { run: $run.run }
     - advance: 2000
-    - renewed: { id: $job.id }
+    - renewed: { id: $job.id, forMs: 3000 }
     - advance: 2000
     - unblock:
     - finish: { run: $run.run, outcome: { return: done } }

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 import grpc
@@ -183,9 +184,11 @@ async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(corvo_server
     async def blocks(task: None, job: corvo.Job[None]) -> str:
         assert reported.wait(20)
         end = time.monotonic() + 20
-        while job.lease_expires_at is None and time.monotonic() < end:
+        corvo_server.advance_sync(seconds=2, settle=False)
+        needed = corvo_server.now() + timedelta(seconds=2.5)
+        while (job.lease_expires_at or needed) <= needed and time.monotonic() < end:
             time.sleep(0.01)  # noqa: ASYNC251 - the mistake
-        corvo_server.advance_sync(seconds=4, settle=False)
+        corvo_server.advance_sync(seconds=2, settle=False)
         return "done"
 
     async with corvo_server.connect() as client, corvo.Worker(client, [blocks], lease=3, on_event=note):

@@ -116,8 +116,8 @@ export class Delivery implements JobContext {
 
   readonly usage = async (usage: Usage): Promise<boolean> => {
     if (this.lostBy) throw this.lostBy;
-    const { id, fence } = this.job;
-    const { over, status } = await this.client.reportUsage(id, usage, { fence });
+    const { id, fence, leaseSeconds } = this.job;
+    const { over, status } = await this.client.reportUsage(id, usage, { fence, leaseSeconds });
     if (status === "cancel") this.lose();
     if (this.lostBy) throw this.lostBy;
     return over;
@@ -138,8 +138,8 @@ export class Delivery implements JobContext {
     progress?: Record<string, unknown>;
   }): Promise<void> {
     if (this.lostBy) throw this.lostBy;
-    const { id, fence } = this.job;
-    const { jobs } = await this.client.beat(new Map([[id, { fence, ...update }]]), {});
+    const { id, fence, leaseSeconds } = this.job;
+    const { jobs } = await this.client.beat(new Map([[id, { fence, leaseSeconds, ...update }]]), {});
     this.renewed(jobs.get(id));
     if (this.lostBy) throw this.lostBy;
   }

@@ -103,6 +103,7 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
   const rpc = createClient(WorkerService, transport);
   let toldGivenUp = false;
   const intervalMs = leaseMs / 3;
+  const leaseDuration = Math.ceil(leaseMs / 1000);
   await heartbeats({
     named: facts !== undefined,
     intervalMs,
@@ -116,7 +117,7 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
       return stuck ? undefined : [...leases].map(([id, fence]) => ({ id, fence }));
     },
     send: async (some) => {
-      const jobs = Object.fromEntries(some.map(({ id, fence }) => [id, { fence }]));
+      const jobs = Object.fromEntries(some.map(({ id, fence }) => [id, { fence, leaseDuration }]));
       const policy = {
         timeoutMs: intervalMs,
         tries: 10,

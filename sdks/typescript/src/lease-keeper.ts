@@ -10,6 +10,7 @@ import type { HealthAddress, Vitals } from "./health.js";
 import type { FromThread, ThreadOrder, ToThread } from "./heartbeat-thread.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
 import type { HeartbeatAnswer, WorkerFacts, WorkerOrder } from "./views.js";
+import type { Heartbeat } from "./work-calls.js";
 
 /** How often the event loop shows that it runs. */
 const turnMs = 250;
@@ -62,9 +63,13 @@ export class LeaseKeeper {
    */
   async confirmed<Job extends Lease>(jobs: Job[], signal: AbortSignal): Promise<Job[]> {
     if (jobs.length === 0) return jobs;
-    const fences = new Map(jobs.map(({ id, fence }) => [id, { fence }]));
-    const answer = await this.client.beat(fences, { timeoutMs: this.o.leaseMs / 3, signal });
+    const answer = await this.client.beat(this.renewals(jobs), { timeoutMs: this.o.leaseMs / 3, signal });
     return jobs.filter(({ id }) => answer.jobs.get(id)?.status !== "cancel");
+  }
+
+  private renewals(leases: readonly Lease[]): Map<string, Heartbeat> {
+    const leaseSeconds = this.o.leaseMs / 1000;
+    return new Map(leases.map(({ id, fence }) => [id, { fence, leaseSeconds }]));
   }
 
   drop(delivery: Delivery): void {
@@ -103,7 +108,7 @@ export class LeaseKeeper {
       signal,
       leases: () => (this.relieved ? undefined : [...this.leases.values()].map(({ job }) => job)),
       send: (leases) =>
-        this.client.beat(new Map(leases.map(({ id, fence }) => [id, { fence }])), {
+        this.client.beat(this.renewals(leases), {
           timeoutMs: intervalMs,
           signal,
           worker: facts,

@@ -214,10 +214,7 @@ export class WorkCalls extends Connection {
 
   /** Extends leases. Jobs whose answer is `cancel` are no longer the caller's. With `worker` the server lists who says so, also without jobs. */
   async heartbeat(
-    jobs: ReadonlyMap<
-      string,
-      { fence?: bigint; progress?: Record<string, unknown>; checkpoint?: Record<string, unknown> }
-    >,
+    jobs: ReadonlyMap<string, Heartbeat>,
     options: CallOptions & { worker?: WorkerFacts } = {},
   ): Promise<Map<string, "ok" | "cancel">> {
     const answer = await this.beat(jobs, options);
@@ -226,19 +223,17 @@ export class WorkCalls extends Connection {
 
   /** @internal A heartbeat with all that is answered. */
   async beat(
-    jobs: ReadonlyMap<
-      string,
-      { fence?: bigint; progress?: Record<string, unknown>; checkpoint?: Record<string, unknown> }
-    >,
+    jobs: ReadonlyMap<string, Heartbeat>,
     options: CallOptions & { worker?: WorkerFacts },
   ): Promise<HeartbeatAnswer> {
-    const updates = [...jobs].map(([id, { progress, checkpoint, fence }]) => {
+    const updates = [...jobs].map(([id, { progress, checkpoint, fence, leaseSeconds }]) => {
       return [
         id,
         {
           progressJson: objectText(progress, "progress"),
           checkpointJson: objectText(checkpoint, "checkpoint"),
           fence: fence ?? 0n,
+          leaseDuration: Math.ceil(leaseSeconds ?? 0),
         },
       ] as const;
     });
@@ -259,14 +254,24 @@ export class WorkCalls extends Connection {
   async reportUsage(
     id: string,
     usage: Usage,
-    options: CallOptions & { fence?: bigint } = {},
+    options: CallOptions & Pick<Heartbeat, "fence" | "leaseSeconds"> = {},
   ): Promise<{ over: boolean; status: "ok" | "cancel" }> {
-    const jobs = { [id]: { usage: usageWords(usage), fence: options.fence ?? 0n } };
+    const leaseDuration = Math.ceil(options.leaseSeconds ?? 0);
+    const jobs = { [id]: { usage: usageWords(usage), fence: options.fence ?? 0n, leaseDuration } };
     const { status, budgetExceeded } = (await this.repeat(options, (o) => this.rpc.worker.heartbeat({ jobs }, o))).jobs[
       id
     ];
     return { over: budgetExceeded, status: status === "ok" ? "ok" : "cancel" };
   }
+}
+
+/** The heartbeat of one job. */
+export interface Heartbeat {
+  fence?: bigint;
+  /** How long the lease lasts from now on. Pass the job's `leaseSeconds`. Default: 60, or the lease of the fetch if that is longer. */
+  leaseSeconds?: number;
+  progress?: Record<string, unknown>;
+  checkpoint?: Record<string, unknown>;
 }
 
 /** A job of a list. */

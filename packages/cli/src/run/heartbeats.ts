@@ -76,7 +76,7 @@ export class Heartbeats {
   private async send(signal?: AbortSignal): Promise<void> {
     const jobs = [...this.running.values()]
       .filter((job) => !job.lost)
-      .map(({ id, fence }) => [id, { fence: new RawJson(fence) }]);
+      .map(({ id, fence }) => [id, { fence: new RawJson(fence), lease_duration: this.plan.leaseSeconds }]);
     const body = encodeObject({ jobs: Object.fromEntries(jobs), worker: this.facts() });
     const answer = JSON.parse(
       (await this.session.client.call("POST", "/api/v1/heartbeat", { body, signal })).text,

@@ -37,7 +37,7 @@ const report = new UsageReport();
 const facts = new JobFacts();
 const overBudgetText = new TextEncoder().encode("per-job budget exceeded");
 
-/** Minimum lease after a heartbeat. */
+/** Minimum lease after a heartbeat that names no duration. Clients of Corvo 0.3 rely on it. */
 const leaseMsMin = 60_000;
 
 /**
@@ -124,8 +124,8 @@ export function newsRefusal(s: State, row: number, update: JobNews): Refusal | u
   );
 }
 
-/** Extends the lease of the job and stores the reported data. `leaseMs` 0 or less: as long as usual. */
-export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNews, leaseMs = 0): void {
+/** Extends the lease of the job and stores the reported data. `leaseMs` 0 or less: at least `leaseMsMin`. */
+export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNews, leaseMs: number): void {
   const { jobs } = s;
   const lastsMs = leaseMs > 0 ? Math.min(leaseMs, limits.leaseMsMax) : Math.max(leaseMsMin, jobs.leaseMs(row));
   let dueMs = s.servingMs + lastsMs;

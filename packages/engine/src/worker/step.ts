@@ -109,7 +109,7 @@ function acknowledgeStep(s: State, row: number, r: StepRequestReader, flags: num
 /** The worker keeps the job, unless its budget is exceeded. */
 function keep(s: State, row: number, r: StepRequestReader): string {
   const news = newsOf(r);
-  renewLease(s, row, r.buf, news);
+  renewLease(s, row, r.buf, news, s.jobs.leaseMs(row));
   recordHeartbeat(s, row);
   const seq = s.jobs.seq(row);
   if (!r.hasUsage || !charge(s, row, r.buf, news)) return "active";

@@ -148,10 +148,7 @@ export function step(state: State, command: Of<"step">): Outcome {
     );
     return { ...answer, state: "completed" };
   }
-  job.leaseEndsServingMs = Math.min(
-    state.servingMs + Math.max(leaseMsDefault, job.leaseMs),
-    job.iterationEndsServingMs ?? Infinity,
-  );
+  job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
   if (command.checkpoint) job.checkpoint = command.checkpoint;
   const worker = state.workers.get(workerKey(job.workerId, job.queue));
   if (worker) worker.lastHeartbeatMs = state.nowMs;

@@ -115,11 +115,11 @@ class SyncJob(_Held[In, State]):
 
     def progress(self, value: Mapping[str, Any]) -> None:
         """Shows progress to those who look at the job."""
-        run(self._beat(Heartbeat(fence=self.fence, progress=value)))
+        run(self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value)))
 
     def usage(self, usage: Usage) -> bool:
         """Reports what was used since the last report. True: the job costs more than a budget allows."""
-        return run(self._beat(Heartbeat(fence=self.fence, usage=usage)))
+        return run(self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage)))
 
     def step(
         self,
@@ -156,14 +156,14 @@ class Job(_Held[In, State]):
 
     async def progress(self, value: Mapping[str, Any]) -> None:
         """Shows progress to those who look at the job."""
-        await self._beat(Heartbeat(fence=self.fence, progress=value))
+        await self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value))
 
     async def usage(self, usage: Usage) -> bool:
         """Reports what was used since the last report. True: the job costs more than a budget allows.
 
         Depending on the budget the job was held or cancelled; then the next heartbeat cancels the handler.
         """
-        return await self._beat(Heartbeat(fence=self.fence, usage=usage))
+        return await self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage))
 
     async def step(
         self,

@@ -69,7 +69,7 @@ class FrameLine:
 
         Only the server knows: leases stand still while it is away.
         """
-        fences = {job.job_id: Heartbeat(fence=job.fence) for job in jobs}
+        fences = {job.job_id: Heartbeat(fence=job.fence, lease=job.lease_duration) for job in jobs}
         leases = run(WorkCalls(self._connection).beat(fences, None, timeout)).jobs
         return [job for job in jobs if job.job_id not in leases or leases[job.job_id].ok]
 

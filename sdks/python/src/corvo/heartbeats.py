@@ -111,7 +111,7 @@ class Heartbeats:
             held = []
         for at in range(0, max(1, len(held)), HEARTBEATS_PER_CALL):
             some = held[at : at + HEARTBEATS_PER_CALL]
-            fences = {job_id: Heartbeat(fence=fence) for job_id, fence, _ in some}
+            fences = {job_id: Heartbeat(fence=fence, lease=self._options.lease) for job_id, fence, _ in some}
             try:
                 beaten = run(self._calls.beat(fences, self._facts(), interval))
             except CorvoError as error:

@@ -65,9 +65,14 @@ class Stepped:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Heartbeat:
-    """A heartbeat for one job. `progress` and `checkpoint` must be objects."""
+    """A heartbeat for one job. `progress` and `checkpoint` must be objects.
+
+    `lease` is how long the lease lasts from now on; pass the job's `lease`. Default: 60 s, or the lease of the fetch if
+    that is longer.
+    """
 
     fence: int = 0
+    lease: Duration = 0
     progress: Mapping[str, Any] | None = None
     checkpoint: Mapping[str, Any] | None = None
     usage: Usage | None = None
@@ -350,6 +355,7 @@ class WorkCalls(EnqueueCalls):
         updates = {
             job_id: pb.HeartbeatJobUpdate(
                 fence=one.fence,
+                lease_duration=math.ceil(seconds("lease", one.lease, 0, 86_400)),
                 progress_json=object_json(one.progress, "progress"),
                 checkpoint_json=object_json(one.checkpoint, "checkpoint"),
                 usage=usage_report(one.usage),
