@@ -62,8 +62,8 @@ test("of a long standard error the last 16 KiB are kept, whole characters only",
   expect(backtrace).not.toContain("\ufffd");
 });
 
-test("a result that the server refuses fails the attempt and says why; output without end is no result", async () => {
-  const long = await added("much", { max_retries: 1 });
+test("a result that the server refuses ends the job at once and says why; output without end is no result", async () => {
+  const long = await added("much");
   const { out } = await corvo(
     `run -q much --limit 1 -- ${script("long.sh", `printf '"'; head -c 300000 /dev/zero | tr '\\0' x; printf '"'`)}`,
   );

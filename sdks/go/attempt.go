@@ -139,8 +139,8 @@ func (w *Worker) settle(d *Delivery, o *outcome) {
 
 func (w *Worker) acknowledge(d *Delivery, o *outcome) {
 	item, err := ackOf(d, o)
-	if err != nil {
-		w.fail(d, outcomeOf(err))
+	if err != nil { // another attempt would repeat the handler's work, and fail in the same way
+		w.fail(d, &outcome{kind: outcomeDiscard, cause: err})
 		return
 	}
 	w.acks.add(d, item)
@@ -163,10 +163,20 @@ func ackOf(d *Delivery, o *outcome) (*corvov1.AckBatchItem, error) {
 		item, err = ackItem(d.ID, options)
 		return err
 	})
-	if err == nil && textBytes(item) > ackBytesPerFrame {
-		err = fmt.Errorf("the result is too large: %d bytes", textBytes(item))
+	if err == nil {
+		err = errors.Join(storable("result", item.ResultJson), storable("checkpoint", item.CheckpointJson))
 	}
 	return item, err
+}
+
+// storable checks the server's limit for a result or a checkpoint.
+func storable(what, text string) error {
+	const bytesMax = 256 << 10
+	if len(text) <= bytesMax {
+		return nil
+	}
+	const remedy = "store it elsewhere and return a reference"
+	return fmt.Errorf("the %s has %d bytes, and the limit is %d; %s", what, len(text), bytesMax, remedy)
 }
 
 // fail reports a failed attempt, however long the server is away.

@@ -33,7 +33,7 @@ func (b *backlog) taken() int { return int(b.granted.Load()) }
 func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 	for name, c := range map[string]struct{ bound, jobs, concurrency, bytes int }{
 		"2,000 results": {bound: 2_000, jobs: 2_500, concurrency: 100, bytes: 1},
-		"64 MiB":        {bound: 64, jobs: 80, concurrency: 1, bytes: 1 << 20},
+		"64 MiB":        {bound: 256, jobs: 280, concurrency: 1, bytes: 256<<10 - 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			jobs, through := &backlog{jobs: c.jobs}, make(chan struct{})

@@ -13,6 +13,18 @@
       gives: { state: completed, result: $value }
       eventually: true
 
+- name: a result above 256 KiB ends the job after one attempt, with its size and the limit
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { return: $long:300000 } }
+    - job: { id: $job.id }
+      gives: { state: dead, attempt: 1, errors: [{ error: "/result has 300002 bytes, and the limit is 262144/" }] }
+      eventually: true
+
 - name: what a handler throws fails the attempt with its text
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }

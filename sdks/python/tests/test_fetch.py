@@ -60,7 +60,9 @@ class Backlog:
 
 
 @pytest.mark.parametrize(
-    ("bound", "jobs", "concurrency", "size"), [(2_000, 2_500, 100, 1), (64, 70, 1, 2**20)], ids=["2,000", "64 MiB"]
+    ("bound", "jobs", "concurrency", "size"),
+    [(2_000, 2_500, 100, 1), (256, 270, 1, 2**18 - 2)],
+    ids=["2,000", "64 MiB"],
 )
 async def test_unacknowledged_results_stop_fetches(bound: int, jobs: int, concurrency: int, size: int) -> None:
     backlog, events = Backlog(jobs, bound), Events()

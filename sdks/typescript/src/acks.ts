@@ -71,8 +71,6 @@ export class AckSender {
   }
 
   add(delivery: Delivery, words: AckWords): void {
-    if (textLength(words) > frameTextMax)
-      return this.listener.invalid(delivery, `the result is too large: ${textLength(words)} characters`);
     this.textLength += textLength(words);
     this.pending.push({ delivery, words });
     this.bell.notify();

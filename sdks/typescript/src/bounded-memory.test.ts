@@ -7,7 +7,7 @@ import { leased, make } from "./testing/fake-worker.js";
 
 test.each([
   { name: "2,000 results", bound: 2_000, jobs: 2_500, concurrency: 100, bytes: 1 },
-  { name: "64 MiB of results", bound: 64, jobs: 70, concurrency: 1, bytes: 1024 * 1024 },
+  { name: "64 MiB of results", bound: 257, jobs: 270, concurrency: 1, bytes: 256 * 1024 - 2 },
 ])("with $name unacknowledged, nothing is fetched until acknowledgements get through", async (row) => {
   const { bound, jobs, concurrency, bytes } = row;
   const reached = gate();

@@ -65,9 +65,9 @@ interface ReleaseOptions {
   checkpoint?: unknown;
 }
 
-/** What a handler's value means. `isAgent`: for other jobs `done` is not said, it is no word for them. Throws if the value has no JSON. */
+/** What a handler's value means. `isAgent`: for other jobs `done` is not said, it is no word for them. */
 export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
-  if (!(returned instanceof Outcome)) return { call: "ack", words: ackWords(returned) };
+  if (!(returned instanceof Outcome)) return acknowledgement(() => ackWords(returned));
   const { ending: by } = returned;
   switch (by.kind) {
     case "retry":
@@ -83,16 +83,38 @@ export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
     case "release":
       return { call: "release", by, how: { checkpoint: by.checkpoint } };
     default: {
-      const words = {
+      const words = () => ({
         ...ackWords(by.result),
-        checkpointJson: jsonText(by.checkpoint, "checkpoint"),
+        checkpointJson: storedJson(by.checkpoint, "checkpoint"),
         agentStatus: by.kind === "done" && !isAgent ? "" : by.kind,
         holdReason: by.kind === "hold" ? String(by.reason) : "",
         usage: usageWords(by.usage),
-      };
-      return { call: "ack", by, words };
+      });
+      return acknowledgement(words, by);
     }
   }
+}
+
+/** A result that cannot be stored ends the job. Another attempt would repeat the handler's work, and fail in the same way. */
+function acknowledgement(words: () => AckWords, by?: Ending): Verdict {
+  try {
+    return { call: "ack", by, words: words() };
+  } catch (thrown) {
+    return { call: "fail", by: { kind: "discard", cause: thrown }, thrown, how: { final: true } };
+  }
+}
+
+/** The server's limit for a result or a checkpoint. */
+const storedBytesMax = 256 * 1024;
+
+function storedJson(value: unknown, what: string): string {
+  const text = jsonText(value, what);
+  if (text.length * 3 <= storedBytesMax) return text; // a UTF-16 unit takes at most 3 bytes
+  const bytes = new TextEncoder().encode(text).length;
+  if (bytes <= storedBytesMax) return text;
+  throw new RangeError(
+    `the ${what} has ${bytes} bytes, and the limit is ${storedBytesMax}; store it elsewhere and return a reference`,
+  );
 }
 
 function retryAfter({ afterMs }: { afterMs?: number }): FailOptions {
@@ -101,7 +123,7 @@ function retryAfter({ afterMs }: { afterMs?: number }): FailOptions {
 
 function ackWords(result: unknown): AckWords {
   return {
-    resultJson: jsonText(result, "result"),
+    resultJson: storedJson(result, "result"),
     checkpointJson: "",
     agentStatus: "",
     holdReason: "",

@@ -133,20 +133,20 @@ test("a handler that throws fails the attempt with its words; the next one finds
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
 });
 
-test("a result that the server does not take fails the attempt; its neighbours are acknowledged", async () => {
+test("a result that is too large ends its job after one attempt; its neighbours are acknowledged", async () => {
   const { worker, events } = make();
   worker.handle("large", (bytes) => "x".repeat(bytes as number));
   const ids = await during(worker, async () => {
     const added = await client.enqueueMany(
-      [1, 300_000, 2, 5_000_000].map((bytes) => ({ job: "large", payload: bytes, options: { maxAttempts: 1 } })),
+      [1, 300_000, 2, 5_000_000].map((bytes) => ({ job: "large", payload: bytes })),
     );
     await Promise.all([events.until("acked", 2), events.until("failed", 2)]);
     return added.map(({ id }) => id);
   });
   const jobs = await client.jobs(ids);
   expect(jobs.map(({ state }) => state)).toEqual(["completed", "dead", "completed", "dead"]);
-  expect(jobs[1].errors[0].error).toMatch(/result/);
-  expect(jobs[3].errors[0].error).toBe("the result is too large: 5000002 characters");
+  expect(jobs[1].errors).toMatchObject([{ error: expect.stringContaining("300002 bytes, and the limit is 262144") }]);
+  expect(jobs[3].errors).toMatchObject([{ error: expect.stringContaining("5000002 bytes") }]);
 });
 
 test("a cancelled job fires its handler's signal by the next word of the server; its result counts for nothing", async () => {

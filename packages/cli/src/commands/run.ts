@@ -39,7 +39,8 @@ export const run: CommandSpec = {
   notes: [
     "The program gets the payload on standard input and CORVO_JOB_ID, CORVO_QUEUE, CORVO_ATTEMPT, CORVO_MAX_RETRIES, CORVO_FENCE, CORVO_TAGS and",
     "CORVO_CHECKPOINT in its environment; it runs in the folder of corvo run. Exit code 0 completes the job, with standard output as its result when",
-    "that is JSON of at most 256 KiB. Any other fails the attempt: the error is the last line of standard error, the backtrace the last 16 KiB of it. A",
+    "that is JSON. A result above 256 KiB makes the job dead, without a retry.",
+    "Any other exit code fails the attempt: the error is the last line of standard error, the backtrace the last 16 KiB of it. A",
     "job that is lost (cancelled, or leased to another worker) ends its program with SIGTERM, and 5 s later with SIGKILL. What the program started and",
     "left behind may write for two seconds more.",
     "",

@@ -145,9 +145,12 @@ export class JobRunner {
     } catch (error) {
       if (!(error instanceof ServerRefusal)) throw error;
       const { exitCode, message } = error;
-      if (exitCode === exitCodes.limit || exitCode === exitCodes.usage)
-        await this.failWith(job, `its result was refused: ${message}`, message);
-      else if (exitCode === exitCodes.wrongState || exitCode === exitCodes.notFound) this.report(job, "lost", message);
+      if (exitCode === exitCodes.limit || exitCode === exitCodes.usage) {
+        // Another attempt would repeat the program's work, and fail in the same way.
+        const why = `its result was refused: ${message}`;
+        this.report(job, await this.calls.fail(job, why, message, true), why);
+      } else if (exitCode === exitCodes.wrongState || exitCode === exitCodes.notFound)
+        this.report(job, "lost", message);
       else throw error;
     }
   }

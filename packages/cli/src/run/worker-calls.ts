@@ -70,9 +70,9 @@ export class WorkerCalls {
     return this.untilAnswered(job, `/api/v1/ack/${segment(job.id)}`, { result });
   }
 
-  /** Resolves with the state of the job. */
-  async fail(job: RunningJob, error: string, backtrace: string): Promise<string> {
-    const answer = await this.untilAnswered(job, `/api/v1/fail/${segment(job.id)}`, { error, backtrace });
+  /** Resolves with the state of the job. `final`: it is not retried. */
+  async fail(job: RunningJob, error: string, backtrace: string, final?: true): Promise<string> {
+    const answer = await this.untilAnswered(job, `/api/v1/fail/${segment(job.id)}`, { error, backtrace, final });
     return (JSON.parse(answer.text) as { status?: string }).status ?? "failed";
   }
 

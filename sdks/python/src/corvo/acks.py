@@ -22,18 +22,28 @@ _ITEMS_MAX = 2_000
 _BYTES_MAX = 4 * 1024 * 1024
 _UNACKED_BYTES_MAX = 64 * 1024 * 1024
 """With more bytes of results without an answer, a worker fetches nothing."""
+_STORED_BYTES_MAX = 256 * 1024
+"""The server's limit for a result or a checkpoint."""
+
+
+def _storable(text: str, what: str) -> str:
+    size = len(text) if text.isascii() else len(text.encode())
+    if size <= _STORED_BYTES_MAX:
+        return text
+    remedy = "store it elsewhere and return a reference"
+    raise ValueError(f"the {what} has {size} bytes, and the limit is {_STORED_BYTES_MAX}; {remedy}")
 
 
 def ack_item(job: Any, outcome: Done | Continue | Hold, encode: Callable[[Any], str]) -> pb.AckBatchItem:
-    """The acknowledgement of a job. Raises if the result has no JSON."""
+    """The acknowledgement of a job. Raises if the result has no JSON or is too large."""
     is_agent = job.agent is not None
     status = {Done: "done", Continue: "continue", Hold: "hold"}[type(outcome)]
     result = outcome.result
     return pb.AckBatchItem(
         job_id=job.id,
         fence=job.fence,
-        result_json="" if result is MISSING else encode(result),
-        checkpoint_json=optional_json(outcome.checkpoint, "checkpoint"),
+        result_json="" if result is MISSING else _storable(encode(result), "result"),
+        checkpoint_json=_storable(optional_json(outcome.checkpoint, "checkpoint"), "checkpoint"),
         agent_status="" if status == "done" and not is_agent else status,
         hold_reason=outcome.reason if isinstance(outcome, Hold) else "",
         usage=usage_report(outcome.usage),

@@ -22,7 +22,7 @@ from .exits import contain_exits
 from .frames import Fetcher, FrameLine
 from .heartbeats import Held
 from .job import JobDefinition, OnError
-from .outcome import Continue, Done, Failed, Hold, Outcome, Release
+from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release
 from .process import Processes
 from .reports import report
 from .servers import Servers
@@ -230,8 +230,11 @@ class Deliveries:
     def _acknowledge(self, delivery: _Delivery, outcome: Done | Continue | Hold) -> None:
         try:
             item = ack_item(delivery.job, outcome, delivery.definition.result.encode)
-        except Exception as error:  # noqa: BLE001 - a result without JSON, or of a type that pydantic refuses
-            self._report(delivery, Failed(error))
+        except Exception as error:  # noqa: BLE001 - a result that is too large, has no JSON, or has the wrong type
+            # Another attempt would repeat the handler's work, and fail in the same way.
+            discard = Discard()
+            discard.__cause__ = error
+            self._report(delivery, discard)
             return
         delivery.finished = True
         self._acks.add(item)
