@@ -176,7 +176,7 @@ class Player {
     this.begun = this.request("do", args);
   }
 
-  private request(verb: string, args: Args): Promise<Answer> {
+  private async request(verb: string, args: Args): Promise<Answer> {
     if (verb === "answer") return this.begun ?? Promise.reject(new Error("no request has begun"));
     if (verb === "do") {
       const { verb: named, ...more } = args;
@@ -194,8 +194,9 @@ class Player {
     }
     if (verb === "work") {
       const options = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
-      this.workers.add(String(args.worker));
-      return this.driver.request(verb, { ...args, options });
+      const answer = await this.driver.request(verb, { ...args, options });
+      if (answer.error === undefined) this.workers.add(String(args.worker));
+      return answer;
     }
     return this.driver.request(verb, args);
   }

@@ -76,6 +76,9 @@ func (b *Budgets) List(ctx context.Context) ([]BudgetInfo, error) {
 
 // Set sets the budget of a scope and replaces the existing one. Jobs that it no longer holds can run again.
 func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...CallOption) error {
+	if _, err := checkedQueue(scope.target); err != nil && scope.kind == "queue" {
+		return err
+	}
 	_, err := call(ctx, b.c, b.c.rpc.budgets.SetBudget, &corvov1.SetBudgetRequest{
 		Scope: scope.kind, Target: scope.target, DailyUsd: budget.DailyUSD, PerJobUsd: budget.PerJobUSD,
 		OnExceed: string(budget.OnExceed),

@@ -226,6 +226,9 @@ func (c *Client) Revise(ctx context.Context, id string, revision Revision, optio
 
 // Move puts a job at the end of another queue.
 func (c *Client) Move(ctx context.Context, id, queue string, options ...CallOption) error {
+	if _, err := checkedQueue(queue); err != nil {
+		return err
+	}
 	_, err := call(ctx, c, c.rpc.jobs.MoveJob, &corvov1.MoveJobRequest{JobId: id, Queue: queue}, options...)
 	return err
 }

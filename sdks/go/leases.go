@@ -31,6 +31,11 @@ type FetchOptions struct {
 
 // Fetch leases jobs. It waits for the first one; an empty list is a success. End each with Ack, Fail or Release.
 func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error) {
+	for _, queue := range o.Queues {
+		if _, err := checkedQueue(queue); err != nil {
+			return nil, err
+		}
+	}
 	if o.Lease == 0 {
 		o.Lease = time.Minute
 	}

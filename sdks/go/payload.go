@@ -74,6 +74,9 @@ func checkedQueue(queue string) (string, error) {
 	if len(queue) == 0 || len(queue) > 255 {
 		return "", invalid("queue", fmt.Sprintf("must have 1 to 255 bytes, not %d", len(queue)))
 	}
+	if strings.Contains(queue, "*") { // the server would take it literally
+		return "", invalid("queue", fmt.Sprintf(`%q contains "*": wildcards are not supported, so name each queue`, queue))
+	}
 	return queue, nil
 }
 

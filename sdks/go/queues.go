@@ -66,12 +66,18 @@ func queueInfo(q *corvov1.Queue) QueueInfo {
 
 // PauseQueue stops handing out jobs of a queue. Adding and finishing jobs goes on.
 func (c *Client) PauseQueue(ctx context.Context, name string, options ...CallOption) error {
+	if _, err := checkedQueue(name); err != nil {
+		return err
+	}
 	_, err := call(ctx, c, c.rpc.queues.PauseQueue, &corvov1.PauseQueueRequest{Name: name}, options...)
 	return err
 }
 
 // ResumeQueue hands out jobs of a paused queue again.
 func (c *Client) ResumeQueue(ctx context.Context, name string, options ...CallOption) error {
+	if _, err := checkedQueue(name); err != nil {
+		return err
+	}
 	_, err := call(ctx, c, c.rpc.queues.ResumeQueue, &corvov1.ResumeQueueRequest{Name: name}, options...)
 	return err
 }
@@ -79,6 +85,9 @@ func (c *Client) ResumeQueue(ctx context.Context, name string, options ...CallOp
 // DrainQueue is PauseQueue under the name for shutting a queue down: active jobs finish, no new ones start. It does not
 // wait for them. ResumeQueue ends it.
 func (c *Client) DrainQueue(ctx context.Context, name string, options ...CallOption) error {
+	if _, err := checkedQueue(name); err != nil {
+		return err
+	}
 	_, err := call(ctx, c, c.rpc.queues.DrainQueue, &corvov1.DrainQueueRequest{Name: name}, options...)
 	return err
 }
@@ -97,6 +106,9 @@ func (c *Client) DestroyQueue(ctx context.Context, name string, options ...CallO
 
 // SetConcurrency limits the active jobs of a queue over all workers, at most 1,000,000. 0: no limit.
 func (c *Client) SetConcurrency(ctx context.Context, queue string, n int, options ...CallOption) error {
+	if _, err := checkedQueue(queue); err != nil {
+		return err
+	}
 	if err := isInt32("max", n); err != nil {
 		return err
 	}
@@ -108,6 +120,9 @@ func (c *Client) SetConcurrency(ctx context.Context, queue string, n int, option
 // SetDepthLimit limits the waiting jobs of a queue, at most 1,000,000,000. Beyond it, new ones are refused with
 // [QueueFull]. 0: no limit.
 func (c *Client) SetDepthLimit(ctx context.Context, queue string, n int, options ...CallOption) error {
+	if _, err := checkedQueue(queue); err != nil {
+		return err
+	}
 	if err := isInt32("max", n); err != nil {
 		return err
 	}
@@ -120,6 +135,9 @@ func (c *Client) SetDepthLimit(ctx context.Context, queue string, n int, options
 func (c *Client) SetThrottle(
 	ctx context.Context, queue string, rate int, window time.Duration, options ...CallOption,
 ) error {
+	if _, err := checkedQueue(queue); err != nil {
+		return err
+	}
 	if err := isInt32("rate", rate); err != nil {
 		return err
 	}
@@ -133,6 +151,9 @@ func (c *Client) SetThrottle(
 
 // RemoveThrottle removes the limit of [Client.SetThrottle].
 func (c *Client) RemoveThrottle(ctx context.Context, queue string, options ...CallOption) error {
+	if _, err := checkedQueue(queue); err != nil {
+		return err
+	}
 	_, err := call(ctx, c, c.rpc.queues.RemoveThrottle, &corvov1.RemoveThrottleRequest{Name: queue}, options...)
 	return err
 }

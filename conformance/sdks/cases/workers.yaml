@@ -311,3 +311,22 @@
       eventually: true
     - stop: { worker: =w }
     - finish: { run: $first.run, outcome: { return: 1 } }
+
+- name: a queue name with a wildcard is rejected by handlers, fetches, settings and new jobs
+  steps:
+    - work: { worker: =w, handlers: [{ queue: "mail.*" }] }
+      fails: INVALID_ARGUMENT
+    - fetch: { queues: [=q, "mail.*"], waitMs: 0 }
+      fails: INVALID_ARGUMENT
+    - enqueue: { queue: "mail.*", payload: 1 }
+      fails: INVALID_ARGUMENT
+    - pauseQueue: { queue: "mail.*" }
+      fails: INVALID_ARGUMENT
+    - setConcurrency: { queue: "mail.*", max: 1 }
+      fails: INVALID_ARGUMENT
+    - setDepthLimit: { queue: "mail.*", max: 1 }
+      fails: INVALID_ARGUMENT
+    - setThrottle: { queue: "mail.*", rate: 1, windowMs: 1000 }
+      fails: INVALID_ARGUMENT
+    - budgets.set: { queue: "mail.*", dailyUsd: 1 }
+      fails: INVALID_ARGUMENT

@@ -40,6 +40,10 @@ test("what cannot be meant is refused before anything is asked or sent", async (
     ["budget set tag acme --daily 2", "key:value"],
     ["context add x --servers ftp://x", "--servers"],
     ["destroy q", "--confirm"],
+    ["run -q 'mail.*' -- true", "wildcards are not supported"],
+    ["fetch 'mail.*'", "wildcards are not supported"],
+    ["pause 'mail.*'", "wildcards are not supported"],
+    ["concurrency 'mail.*' 2", "wildcards are not supported"],
   ];
   for (const [line, said] of refused)
     expect([line, await corvo(line)]).toMatchObject([line, { code: 2, err: expect.stringContaining(said) }]);

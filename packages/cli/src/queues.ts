@@ -1,5 +1,5 @@
 import { closest } from "@corvo/sdk/where";
-import { exitCodes, Failure, ServerRefusal } from "./failure.js";
+import { exitCodes, Failure, ServerRefusal, usageFailure } from "./failure.js";
 import type { Session } from "./session.js";
 
 /** A queue in the format of REST. */
@@ -42,6 +42,12 @@ async function queueNames(session: Session): Promise<string[] | undefined> {
 export async function closestQueue(session: Session, name: string): Promise<string | undefined> {
   const names = (await queueNames(session)) ?? [];
   return names.includes(name) ? undefined : closest(name, names);
+}
+
+/** The server takes `*` literally, so a worker or a setting with a pattern would never see a job. */
+export function rejectWildcard(queue: string): void {
+  if (!queue.includes("*")) return;
+  throw usageFailure(`queue "${queue}" contains "*", but wildcards are not supported`, "name each queue");
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Client } from "@connectrpc/connect";
 import type { BudgetService, Budget as WireBudget } from "@corvo/gen/corvo/v1/budget_pb.js";
 import type { Caller } from "./agent-calls.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { checkedQueue } from "./job.js";
 
 /** What a budget limits: a queue, a tag (`key:value`), or everything together. */
 export type BudgetScope = { queue: string } | { tag: string } | "global";
@@ -122,7 +123,7 @@ function sums(t: WireSums): UsageTotals {
 
 function wireScope(scope: BudgetScope): { scope: string; target: string } {
   if (scope === "global") return { scope, target: "*" };
-  return "queue" in scope ? { scope: "queue", target: scope.queue } : { scope: "tag", target: scope.tag };
+  return "queue" in scope ? { scope: "queue", target: checkedQueue(scope.queue) } : { scope: "tag", target: scope.tag };
 }
 
 function budgetInfo(b: WireBudget): BudgetInfo {

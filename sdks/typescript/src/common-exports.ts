@@ -46,4 +46,4 @@ export {
   type WorkerOrder,
 } from "./views.js";
 export * from "./webhooks.js";
-export type { JobToAdd } from "./work-calls.js";
+export type { Heartbeat, JobToAdd } from "./work-calls.js";

@@ -1,6 +1,7 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { CorvoError } from "./errors.js";
 import { type Explanation, explanation } from "./explain.js";
+import { checkedQueue } from "./job.js";
 import { jsonText } from "./requests.js";
 import { type ClusterStatus, clusterStatus } from "./status.js";
 import { JobInfo, type QueueInfo, queueInfo, type WorkerInfo, type WorkerOrder, workerInfo } from "./views.js";
@@ -81,6 +82,7 @@ export class JobCalls extends WorkCalls {
   }
   /** Moves a job to the end of another queue. Its state stays. */
   async move(id: string, queue: string, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(queue);
     await this.change(options, (o, requestId) => this.rpc.jobs.moveJob({ jobId: id, queue, requestId }, o));
   }
   /** Changes the priority of a pending or scheduled job. A pending job moves to the end of its new priority. */
@@ -104,14 +106,17 @@ export class JobCalls extends WorkCalls {
   }
   /** Hands out no more jobs of a queue; adding and finishing go on. */
   async pauseQueue(name: string, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(name);
     await this.change(options, (o, requestId) => this.rpc.queues.pauseQueue({ name, requestId }, o));
   }
   /** Ends a pause. */
   async resumeQueue(name: string, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(name);
     await this.change(options, (o, requestId) => this.rpc.queues.resumeQueue({ name, requestId }, o));
   }
   /** Like pause, under the name for shutting a queue down. */
   async drainQueue(name: string, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(name);
     await this.change(options, (o, requestId) => this.rpc.queues.drainQueue({ name, requestId }, o));
   }
   /** Deletes the pending and scheduled jobs. */
@@ -124,10 +129,12 @@ export class JobCalls extends WorkCalls {
   }
   /** Caps the active jobs of a queue over all workers, at most 1,000,000. 0: no cap. */
   async setConcurrency(name: string, max: number, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(name);
     await this.change(options, (o, requestId) => this.rpc.queues.setConcurrency({ name, max, requestId }, o));
   }
   /** Caps the jobs of a queue that wait, at most 1,000,000,000; beyond it new ones are refused with reason `QUEUE_FULL`. 0: no cap. */
   async setDepthLimit(name: string, max: number, options: ChangeOptions = {}): Promise<void> {
+    checkedQueue(name);
     await this.change(options, (o, requestId) => this.rpc.queues.setDepthLimit({ name, max, requestId }, o));
   }
   /** Fetches at most `rate` (1 to 1,000,000) per window (1 ms to 24 h); undefined removes the cap. */
@@ -136,6 +143,7 @@ export class JobCalls extends WorkCalls {
     throttle: { rate: number; windowMs: number } | undefined,
     options: ChangeOptions = {},
   ): Promise<void> {
+    checkedQueue(name);
     if (throttle)
       await this.change(options, (o, requestId) => this.rpc.queues.setThrottle({ name, ...throttle, requestId }, o));
     else await this.change(options, (o, requestId) => this.rpc.queues.removeThrottle({ name, requestId }, o));

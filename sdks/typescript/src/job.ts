@@ -118,7 +118,10 @@ export function queueOf(job: AnyJob): string {
   return typeof job === "string" ? checkedQueue(job) : job.queue;
 }
 
-function checkedQueue(queue: string): string {
+/** Throws if the text cannot be the name of a queue. The server would take `*` literally. */
+export function checkedQueue(queue: string): string {
+  if (queue.includes("*"))
+    throw new RangeError(`queue "${queue}" contains "*": wildcards are not supported, so name each queue`);
   if (queue.length > 0 && queue.length <= 85) return queue; // a UTF-16 unit takes at most 3 bytes
   const bytes = new TextEncoder().encode(queue).length;
   if (bytes === 0 || bytes > 255)

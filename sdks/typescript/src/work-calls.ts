@@ -5,7 +5,7 @@ import type { BatchCallback } from "./batches.js";
 import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
 import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
-import type { EnqueueOptions, JobDefinition } from "./job.js";
+import { checkedQueue, type EnqueueOptions, type JobDefinition } from "./job.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
 import { checkedDelayMs, checkedRequest, checkedRequests, jsonText, newRequestId, objectText } from "./requests.js";
 import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
@@ -100,7 +100,7 @@ export class WorkCalls extends Connection {
     if (!(leaseSeconds >= 1 && leaseSeconds <= 86_400))
       throw new RangeError(`leaseSeconds must be 1 to 86,400, not ${leaseSeconds}`);
     const request = {
-      queues: [...queues],
+      queues: queues.map(checkedQueue),
       workerId: options.workerId ?? "",
       hostname: options.hostname ?? "",
       leaseDuration: Math.ceil(leaseSeconds),

@@ -2,7 +2,7 @@ import { type CommandGroup, requestIdFlag, text } from "../command.js";
 import { usageFailure } from "../failure.js";
 import { encodeObject, RawJson } from "../json.js";
 import { printList } from "../listing.js";
-import { guardQueueName } from "../queues.js";
+import { guardQueueName, rejectWildcard } from "../queues.js";
 import type { Session } from "../session.js";
 import { segment } from "../urls.js";
 
@@ -93,6 +93,7 @@ export const budget: CommandGroup = {
       ],
       async run(session, [scope, given], flags) {
         const target = budgetTarget(scope, given);
+        if (scope === "queue") rejectWildcard(target);
         if (scope === "queue") await guardQueueName(session, target, `corvo budget set ${scope} ${target}`);
         const body = encodeObject({
           scope,

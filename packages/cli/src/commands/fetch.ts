@@ -2,7 +2,7 @@ import type { Answer } from "../client.js";
 import { type CommandSpec, type Flags, requestIdFlag, text } from "../command.js";
 import { exitCodes, ServerRefusal, usageFailure } from "../failure.js";
 import { elements, encodeObject, members, plainAngles } from "../json.js";
-import { closestQueue, listQueues } from "../queues.js";
+import { closestQueue, listQueues, rejectWildcard } from "../queues.js";
 import type { Session } from "../session.js";
 import { type Column, printTable } from "../table.js";
 import { durationFlagMs, shortDuration } from "../time.js";
@@ -97,6 +97,7 @@ const columns: readonly Column<FetchedJob>[] = [
 ];
 
 function fetchPlan(session: Session, queues: readonly string[], flags: Flags): FetchPlan {
+  queues.forEach(rejectWildcard);
   const count = text(flags, "count");
   if (count !== undefined && !(/^[0-9]{1,3}$/.test(count) && Number(count) >= 1 && Number(count) <= 512))
     throw usageFailure(`--count "${count}" must be a number from 1 to 512`);

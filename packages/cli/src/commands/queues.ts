@@ -2,7 +2,7 @@ import { type CommandSpec, requestIdFlag, text } from "../command.js";
 import { exitCodes, Failure, usageFailure } from "../failure.js";
 import { encodeObject } from "../json.js";
 import { printList } from "../listing.js";
-import { guardQueueName, listQueues, type Queue } from "../queues.js";
+import { guardQueueName, listQueues, type Queue, rejectWildcard } from "../queues.js";
 import type { Session } from "../session.js";
 import { noteIfSharded } from "../shards.js";
 import type { Column } from "../table.js";
@@ -89,6 +89,7 @@ function queueVerb(name: string, summary: string, more: string, past: string): C
     flags: [requestIdFlag],
     notes: [more],
     async run(session, [queue], flags) {
+      rejectWildcard(queue);
       await guardQueueName(session, queue, `corvo ${name} ${queue}`);
       const answer = await session.client.call("POST", `/api/v1/queues/${segment(queue)}/${name}`, {
         body: encodeObject({ note: text(flags, "note") }),
@@ -229,6 +230,7 @@ export const concurrency: CommandSpec = {
         `corvo concurrency ${queue} 10   ·   corvo concurrency ${queue} none`,
       );
     const max = given === "none" || Number(given) === 0 ? null : Number(given);
+    rejectWildcard(queue);
     await guardQueueName(session, queue, `corvo concurrency ${queue} ${given}`);
     const answer = await session.client.call("POST", `/api/v1/queues/${segment(queue)}/concurrency`, {
       body: encodeObject({ max }),
@@ -275,6 +277,7 @@ export const throttle: CommandSpec = {
       throw usageFailure(`"${rate}" must be a number of jobs, 1 or more`, `corvo throttle ${queue} 100 1m`);
     const windowMs = durationFlagMs("window", window);
     if (windowMs < 1 || windowMs > 86_400_000) throw usageFailure(`the window "${window}" must be between 1ms and 24h`);
+    rejectWildcard(queue);
     await guardQueueName(session, queue, `corvo throttle ${queue} ${rate} ${window}`);
     const answer = await session.client.call("POST", path, {
       body: encodeObject({ rate: Number(rate), window_ms: Math.round(windowMs) }),
@@ -307,6 +310,7 @@ export const depth: CommandSpec = {
         `corvo depth ${queue} 100000   ·   corvo depth ${queue} none`,
       );
     const max = given === "none" ? 0 : Number(given);
+    rejectWildcard(queue);
     await guardQueueName(session, queue, `corvo depth ${queue} ${given}`);
     const answer = await session.client.call("POST", `/api/v1/queues/${segment(queue)}/depth`, {
       body: encodeObject({ max }),

@@ -1,5 +1,6 @@
 import { type CommandSpec, type Flags, list, text } from "../command.js";
 import { usageFailure } from "../failure.js";
+import { rejectWildcard } from "../queues.js";
 import { JobRunner, type RunPlan } from "../run/job-runner.js";
 import type { Session } from "../session.js";
 import { durationFlagMs } from "../time.js";
@@ -69,6 +70,7 @@ async function needProgram({ io }: Session, file: string): Promise<void> {
 function planOf(host: string, program: readonly string[], flags: Flags): RunPlan {
   const queues = list(flags, "queue");
   if (queues.length === 0) throw usageFailure("no queue is named", `corvo run -q emails.send -- ${program.join(" ")}`);
+  queues.forEach(rejectWildcard);
   const limit = text(flags, "limit");
   const lease = text(flags, "lease") ?? "60s";
   const leaseMs = durationFlagMs("--lease", lease);

@@ -9,6 +9,7 @@ from typing import Literal
 from corvo.v1 import budget_pb2 as pb
 
 from .connection import Calls
+from .durations import queue_name
 from .views import time_of, view
 
 OnExceed = Literal["hold", "reject", "alert_only"]
@@ -135,5 +136,5 @@ def _scope(queue: str | None, tag: str | None) -> tuple[str, str]:
     if queue is not None and tag is not None:
         raise ValueError("a budget is for a queue or for a tag, not for both")
     if queue is not None:
-        return "queue", queue
+        return "queue", queue_name(queue)
     return ("tag", tag) if tag is not None else ("global", "*")

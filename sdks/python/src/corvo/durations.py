@@ -50,6 +50,13 @@ def short(name: str, value: str, most: int = 255, least: int = 0) -> str:
     raise ValueError(f"{name} must have {least} to {most} bytes, not {size}")
 
 
+def queue_name(name: str) -> str:
+    """The name of a queue. The server would take `*` literally."""
+    if "*" in name:
+        raise ValueError(f'queue "{name}" contains "*": wildcards are not supported, so name each queue')
+    return short("queue", name, 255, 1)
+
+
 def moment(name: str, value: datetime) -> datetime:
     """A point in time. One without a time zone is refused: nobody could say when it is."""
     if value.tzinfo is None:

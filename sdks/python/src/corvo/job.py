@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypedDict, TypeVar, Union, Unpack, overload
 
-from .durations import Duration, seconds, short
+from .durations import Duration, queue_name, seconds
 from .outcome import Outcome
 from .payload import MISSING, Codec
 
@@ -165,7 +165,7 @@ class JobDefinition(Generic[In, Out]):
     def __init__(self, queue: str, payload: Any, result: Any, options: JobOptions) -> None:
         from .requests import enqueue_request  # noqa: PLC0415 - it needs this module
 
-        self.queue = short("queue", queue, 255, 1)
+        self.queue = queue_name(queue)
         self.options = options
         self.payload: Codec[In] = Codec(payload, "payload")
         self.result: Codec[Out] = Codec(result, "result")

@@ -10,7 +10,7 @@ from corvo.v1 import explain_pb2
 from corvo.v1 import job_pb2 as jobs
 from corvo.v1 import queue_pb2 as queues
 
-from .durations import Duration, millis
+from .durations import Duration, millis, queue_name
 from .errors import error_of
 from .explain import Explanation, explanation
 from .job import Priority
@@ -113,6 +113,7 @@ class JobCalls(WorkCalls):
 
     async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the end of another queue."""
+        queue_name(queue)
         request = jobs.MoveJobRequest(job_id=job_id, queue=queue)
         await self._change("JobService/MoveJob", request, jobs.MoveJobResponse, request_id)
 
@@ -143,18 +144,21 @@ class JobCalls(WorkCalls):
 
     async def pause_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """No job of the queue starts any more. Adding and finishing go on."""
+        queue_name(queue)
         await self._change(
             "QueueService/PauseQueue", queues.PauseQueueRequest(name=queue), queues.PauseQueueResponse, request_id
         )
 
     async def resume_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Ends a pause."""
+        queue_name(queue)
         await self._change(
             "QueueService/ResumeQueue", queues.ResumeQueueRequest(name=queue), queues.ResumeQueueResponse, request_id
         )
 
     async def drain_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Like `pause_queue`, for shutting a queue down: active jobs finish, and no others start."""
+        queue_name(queue)
         await self._change(
             "QueueService/DrainQueue", queues.DrainQueueRequest(name=queue), queues.DrainQueueResponse, request_id
         )
@@ -173,21 +177,25 @@ class JobCalls(WorkCalls):
 
     async def set_concurrency(self, queue: str, most: int, *, request_id: str | None = None) -> None:
         """Limits the active jobs of a queue over all workers, at most 1,000,000. 0: no limit."""
+        queue_name(queue)
         request = queues.SetConcurrencyRequest(name=queue, max=most)
         await self._change("QueueService/SetConcurrency", request, queues.SetConcurrencyResponse, request_id)
 
     async def set_depth_limit(self, queue: str, most: int, *, request_id: str | None = None) -> None:
         """Limits the waiting jobs of a queue (up to 1,000,000,000); more get `QUEUE_FULL`. 0: no limit."""
+        queue_name(queue)
         request = queues.SetDepthLimitRequest(name=queue, max=most)
         await self._change("QueueService/SetDepthLimit", request, queues.SetDepthLimitResponse, request_id)
 
     async def set_throttle(self, queue: str, rate: int, window: Duration, *, request_id: str | None = None) -> None:
         """Starts at most `rate` (1 to 1,000,000) jobs of a queue within `window` (1 ms to 24 h)."""
+        queue_name(queue)
         request = queues.SetThrottleRequest(name=queue, rate=rate, window_ms=millis("window", window))
         await self._change("QueueService/SetThrottle", request, queues.SetThrottleResponse, request_id)
 
     async def remove_throttle(self, queue: str, *, request_id: str | None = None) -> None:
         """Ends a throttle."""
+        queue_name(queue)
         request = queues.RemoveThrottleRequest(name=queue)
         await self._change("QueueService/RemoveThrottle", request, queues.RemoveThrottleResponse, request_id)
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from corvo.v1 import worker_pb2 as pb
 
-from .durations import Duration, millis, moment, one_of, seconds, short, whole
+from .durations import Duration, millis, moment, one_of, queue_name, seconds, short, whole
 from .errors import PayloadTooLargeError
 from .job import Agent, Chain, EnqueueOptions, JobDefinition, JobOptions, Step, with_defaults
 from .outcome import Usage
@@ -27,7 +27,7 @@ def new_request_id() -> str:
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:
     """The queue of a definition, or a queue's name."""
-    return short("queue", job, 255, 1) if isinstance(job, str) else job.queue
+    return queue_name(job) if isinstance(job, str) else job.queue
 
 
 def payload_text(job: JobDefinition[Any, Any] | str, payload: Any, *, check: bool = False) -> str:
