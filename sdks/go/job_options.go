@@ -71,13 +71,16 @@ type Backoff string
 
 // Kinds of back-off. The first delay is the base of [WithBackoff].
 const (
-	Exponential Backoff = "exponential" // doubles each time
-	Linear      Backoff = "linear"      // grows by the base each time
-	Fixed       Backoff = "fixed"       // always the base
-	NoBackoff   Backoff = "none"        // the next attempt starts at once
+	EqualJitter Backoff = "equal_jitter" // a random time between half and all of Exponential
+	FullJitter  Backoff = "full_jitter"  // a random time between 0 and all of Exponential
+	Exponential Backoff = "exponential"  // doubles each time
+	Linear      Backoff = "linear"       // grows by the base each time
+	Fixed       Backoff = "fixed"        // always the base
+	NoBackoff   Backoff = "none"         // the next attempt starts at once
 )
 
-// WithBackoff sets how the delay between attempts grows. Default: [Exponential].
+// WithBackoff sets how the delay between attempts grows. Default: [EqualJitter], so that jobs that failed together are
+// not retried together.
 func WithBackoff(b Backoff) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.RetryBackoff = string(b)

@@ -54,7 +54,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	request := &corvov1.EnqueueRequest{Queue: queue}
+	request := &corvov1.EnqueueRequest{Queue: queue, RetryBackoff: string(EqualJitter)}
 	if request.PayloadJson, err = jsonText("payload", j.payload); err != nil {
 		return nil, err
 	}

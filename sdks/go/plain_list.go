@@ -16,6 +16,7 @@ const (
 	jobsField        = 1
 	queueField       = 1
 	payloadField     = 2
+	backoffField     = 104
 	traceparentField = 128
 )
 
@@ -111,6 +112,7 @@ func (j NewJob) appendPlain(b []byte, traceparent string) []byte {
 	}
 	b = appendField(b, queueField, queue)
 	b = appendField(b, payloadField, payload)
+	b = appendField(b, backoffField, string(EqualJitter))
 	return appendField(b, traceparentField, traceparent)
 }
 

@@ -11,7 +11,7 @@
         priority: normal
         attempt: 0
         maxAttempts: 3
-        backoff: exponential
+        backoff: equal_jitter
         backoffBaseMs: 5000
         backoffMaxMs: 600000
         createdAt: $now

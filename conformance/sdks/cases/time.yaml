@@ -46,7 +46,7 @@
 
 - name: a job that was fetched does not expire
   steps:
-    - make: { queue: =q, is: retrying, options: { expireAfterMs: 5000, backoffBaseMs: 60000 } }
+    - make: { queue: =q, is: retrying, options: { expireAfterMs: 5000, backoff: fixed, backoffBaseMs: 60000 } }
       as: job
     - advance: 59000
     - job: { id: $job.id }

@@ -35,7 +35,7 @@ function newJob({ queue, payload, options: o = {} }: Args): Args {
     unique_key: o.uniqueKey,
     unique_period: o.uniquePeriodSeconds,
     max_retries: o.maxAttempts,
-    retry_backoff: o.backoff,
+    retry_backoff: o.backoff ?? "equal_jitter", // the default of the SDKs
     retry_base_delay: ms(o.backoffBaseMs),
     retry_max_delay: ms(o.backoffMaxMs),
     delay_ms: o.delayMs,

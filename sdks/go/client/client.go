@@ -98,10 +98,13 @@ func resultOf(added corvo.Enqueued) *EnqueueResult {
 	return result
 }
 
+// exactBackoff is the default of Corvo 0.3, which has no jitter.
+var exactBackoff = corvo.WithBackoff(corvo.Exponential)
+
 // Enqueue adds a job.
 func (c *Client) Enqueue(queue string, payload any, options ...EnqueueOption) (*EnqueueResult, error) {
 	return do(c, func(ctx context.Context) (*EnqueueResult, error) {
-		added, err := c.c.Enqueue(ctx, corvo.To(queue, payload), options...)
+		added, err := c.c.Enqueue(ctx, corvo.To(queue, payload), exactBackoff, all(options).option())
 		if err != nil {
 			return nil, err
 		}
@@ -125,7 +128,7 @@ func (c *Client) EnqueueBatch(jobs []BatchJob) (*BatchResult, error) {
 	return do(c, func(ctx context.Context) (*BatchResult, error) {
 		list := make([]corvo.NewJob, len(jobs))
 		for i, job := range jobs {
-			list[i] = corvo.Add(corvo.To(job.Queue, job.Payload))
+			list[i] = corvo.Add(corvo.To(job.Queue, job.Payload), exactBackoff)
 		}
 		added, err := c.c.EnqueueMany(ctx, list...)
 		result := new(BatchResult)

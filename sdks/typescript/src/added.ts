@@ -3,13 +3,14 @@ import type { AgentConfig, Chain, EnqueueRequest } from "@corvo/gen/corvo/v1/wor
 import type { AgentLimits } from "./agent.js";
 import { parseDurationMs } from "./duration.js";
 import type { ChainOptions, ChainStep, EnqueueOptions } from "./job.js";
+import { defaultJobBackoff } from "./requests.js";
 
 /** A job that was added. */
 export interface Added {
   queue: string;
   /** After JSON: lists, objects, texts, numbers. */
   payload: unknown;
-  /** Those of the call and of the job's definition, without what is left to the server. Steps of a chain have their queue as `job`. */
+  /** Those of the call and of the job's definition, without the defaults. Steps of a chain have their queue as `job`. */
   options: EnqueueOptions;
 }
 
@@ -21,7 +22,7 @@ export function addedBy(r: EnqueueRequest): Added {
     uniqueKey: r.uniqueKey || undefined,
     uniquePeriodSeconds: Number(r.uniquePeriod) || undefined,
     maxAttempts: r.maxRetries,
-    backoff: (r.retryBackoff || undefined) as EnqueueOptions["backoff"],
+    backoff: (r.retryBackoff === defaultJobBackoff ? undefined : r.retryBackoff) as EnqueueOptions["backoff"],
     backoffBaseMs: parseDurationMs(r.retryBaseDelay),
     backoffMaxMs: r.retryMaxDelay === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(r.retryMaxDelay),
     delayMs: Number(r.delayMs) || undefined,

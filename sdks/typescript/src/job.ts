@@ -16,7 +16,7 @@ export interface JobDefinition<Payload, Result = void, Received = Payload> {
 /** A kind of job, or the name of a queue. */
 export type AnyJob = JobDefinition<never, unknown, unknown> | JobDefinition<unknown, unknown, unknown> | string;
 
-/** Options of one job; every one has the server's default. Durations are whole milliseconds or are rounded up to them. */
+/** Options of one job. Durations are whole milliseconds or are rounded up to them. */
 export interface EnqueueOptions {
   /** W3C trace context that the worker continues. Default: the active span's, where `@opentelemetry/api` is set up. */
   traceparent?: string;
@@ -28,8 +28,11 @@ export interface EnqueueOptions {
   uniquePeriodSeconds?: number;
   /** Attempts in total, at most 1,000,000. Default 3. */
   maxAttempts?: number;
-  /** How the wait grows from one failed attempt to the next. Default `exponential`. */
-  backoff?: "exponential" | "linear" | "fixed" | "none";
+  /**
+   * How the wait grows from one failed attempt to the next. Default `equal_jitter`: a random time between half and all of the `exponential`
+   * wait, so that jobs that failed together are not retried together. `full_jitter` waits between 0 and all of it.
+   */
+  backoff?: "equal_jitter" | "full_jitter" | "exponential" | "linear" | "fixed" | "none";
   /** Base of the back-off. Default 5,000. */
   backoffBaseMs?: number;
   /** Longest back-off; Infinity: no cap. Default 600,000. */

@@ -6,6 +6,9 @@ import { CorvoError } from "./errors.js";
 import { type AnyJob, type ChainOptions, type ChainStep, type EnqueueOptions, queueOf } from "./job.js";
 import { validated } from "./schema.js";
 
+/** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
+export const defaultJobBackoff = "equal_jitter";
+
 /** The wire's request for a job. Throws on what no server could accept, with the option's name. */
 export function enqueueRequest(
   job: AnyJob,
@@ -25,7 +28,7 @@ export function enqueueRequest(
     uniqueKey: options.uniqueKey ?? "",
     uniquePeriod: whole("uniquePeriodSeconds", options.uniquePeriodSeconds),
     maxRetries: attempts(options.maxAttempts),
-    retryBackoff: options.backoff ?? "",
+    retryBackoff: options.backoff ?? defaultJobBackoff,
     retryBaseDelay: duration("backoffBaseMs", options.backoffBaseMs),
     retryMaxDelay:
       options.backoffMaxMs === Number.POSITIVE_INFINITY ? "0s" : duration("backoffMaxMs", options.backoffMaxMs),

@@ -248,10 +248,11 @@ function writeLeased(s: State, row: number, shift: number): void {
   putJobIdField(w, FetchBatchJobTag.jobId + shift, jobs.createdMs(row), jobs.seq(row));
   const name = nameBytesFor(s.tenant, queue);
   putRange(w, FetchBatchJobTag.queue + shift, name, 0, name.length);
-  const payload = onlyPayload(memory, start, end);
+  const plainEnd = beforeJitter(memory, start, end);
+  const payload = onlyPayload(memory, start, plainEnd);
   const r = payload === -1 ? request.read(memory, start, end) : undefined;
   const payloadStart = r === undefined ? payload : r.payloadJsonStart;
-  const payloadEnd = r === undefined ? end : r.payloadJsonEnd;
+  const payloadEnd = r === undefined ? plainEnd : r.payloadJsonEnd;
   if (payloadEnd === payloadStart) putText(w, FetchBatchJobTag.payloadJson + shift, "{}");
   else putRange(w, FetchBatchJobTag.payloadJson + shift, memory, payloadStart, payloadEnd);
   putUint32(w, FetchBatchJobTag.attempt + shift, jobs.attempt(row));
@@ -260,6 +261,17 @@ function writeLeased(s: State, row: number, shift: number): void {
   const stored = writeStored(s, row, shift);
   if (r !== undefined) writeRest(s, r, stored, shift);
   putUint64(w, FetchBatchJobTag.fence, jobs.fence(row));
+}
+
+/** The tag and the length of `retry_backoff` with the value that the SDKs send by default. */
+const jitterLength = "equal_jitter".length;
+const jitterTag = [(EnqueueRequestTag.retryBackoff & 127) | 128, EnqueueRequestTag.retryBackoff >>> 7];
+
+/** End of the request without such a last field. A fetch does not return it, so it need not be read. */
+function beforeJitter(memory: Uint8Array, start: number, end: number): number {
+  const at = end - jitterLength - 3;
+  const isJitter = memory[at] === jitterTag[0] && memory[at + 1] === jitterTag[1] && memory[at + 2] === jitterLength;
+  return at > start && isJitter ? at : end;
 }
 
 /**

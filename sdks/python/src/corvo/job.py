@@ -34,7 +34,8 @@ class JobOptions(TypedDict, total=False):
     Attributes:
         priority: Default `normal`.
         max_attempts: Attempts in total, 0 to 1,000,000. Default 3.
-        backoff: How the wait grows from one failed attempt to the next. Default `exponential`.
+        backoff: How the wait grows from one failed attempt to the next. Default `equal_jitter`: a random time between
+            half and all of the `exponential` wait. `full_jitter` waits between 0 and all of it.
         backoff_base: Base of the back-off. Default 5 s.
         backoff_max: Longest back-off; `math.inf`: no limit. Default 600 s.
         delay: The job waits so long before it can start. The server's clock counts. Default: none.
@@ -56,7 +57,7 @@ class JobOptions(TypedDict, total=False):
 
     priority: Priority
     max_attempts: int
-    backoff: Literal["exponential", "linear", "fixed", "none"]
+    backoff: Literal["equal_jitter", "full_jitter", "exponential", "linear", "fixed", "none"]
     backoff_base: Duration
     backoff_max: Duration
     delay: Duration

@@ -17,7 +17,9 @@ from .payload import MISSING, json_text, object_json, optional_json
 from .trace import active_traceparent
 
 _PRIORITIES = ("normal", "high", "critical")
-_BACKOFFS = ("exponential", "linear", "fixed", "none")
+_BACKOFFS = ("equal_jitter", "full_jitter", "exponential", "linear", "fixed", "none")
+DEFAULT_BACKOFF = "equal_jitter"
+"""With jitter, jobs that failed together are not retried together. The server's own default has none."""
 
 
 def new_request_id() -> str:
@@ -57,7 +59,7 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
         unique_key=short("unique_key", options.get("unique_key", "")),
         unique_period=math.ceil(seconds("unique_period", options.get("unique_period", 0))),
         max_retries=whole("max_attempts", options["max_attempts"], 0, 1_000_000) if "max_attempts" in options else None,
-        retry_backoff=one_of("backoff", options["backoff"], _BACKOFFS) if "backoff" in options else "",
+        retry_backoff=one_of("backoff", options.get("backoff", DEFAULT_BACKOFF), _BACKOFFS),
         retry_base_delay=_duration("backoff_base", options.get("backoff_base")),
         retry_max_delay=_duration("backoff_max", options.get("backoff_max")),
         expire_after_ms=millis("expire_after", options.get("expire_after")),

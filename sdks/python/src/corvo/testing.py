@@ -23,6 +23,7 @@ from .errors import error_of
 from .job import JobDefinition, OnError
 from .outcome import Continue, Done, Failed, Hold, Outcome, Usage
 from .payload import MISSING, optional_json, parsed
+from .requests import DEFAULT_BACKOFF
 from .wire import Metadata, Wire
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
@@ -105,6 +106,7 @@ class _Recording:
             field.name: MessageToDict(value) if isinstance(value, Message) else value
             for field, value in request.ListFields()
             if field.name not in ("queue", "payload_json", "request_id")
+            and (field.name, value) != ("retry_backoff", DEFAULT_BACKOFF)
         }
         self.record.added.append(Added(request.queue, parsed(request.payload_json, {}), options))
         return f"job_{len(self.record.added)}"
