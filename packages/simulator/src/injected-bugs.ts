@@ -65,7 +65,7 @@ export const planted: Record<string, InjectedBug> = {
     if (reports.length > 0) state.reports.splice(0, state.reports.length, ...reports);
     return outcome;
   }),
-  "attempts of earlier iterations that count": foundBy(14, ({ state }, command, run) => {
+  "attempts of earlier iterations that count": foundBy(27, ({ state }, command, run) => {
     if (command.verb === "fail") for (const job of state.jobs.values()) job.attemptsBefore = 0;
     return run(command);
   }),
@@ -109,10 +109,13 @@ export const planted: Record<string, InjectedBug> = {
     if (chain && job?.chainStep !== undefined && job.chainStep >= 0) chain.cursor = job.chainStep;
     return run(command);
   }),
-  "an isolated job that shares its worker with a suspect": foundBy(1, ({ state }, command, run) => {
-    const active = [...state.jobs.values()].filter((job) => job.state === "active");
-    for (const job of active) job.process = undefined;
-    return run(command);
+  "an isolated job that shares its worker with a suspect": foundBy(3, ({ state }, command, run) => {
+    if (command.verb === "tick") return run(command);
+    const isolated = [...state.jobs.values()].filter((job) => job.suspicion === "isolated");
+    for (const job of isolated) job.suspicion = "suspect";
+    const outcome = run(command);
+    for (const job of isolated) job.suspicion &&= "isolated";
+    return outcome;
   }),
   "a dependency that is met by a death": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
