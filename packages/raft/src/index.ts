@@ -7,6 +7,7 @@ export {
   confOf,
   Transition,
 } from "./contract.js";
+export { Diverged } from "./divergence.js";
 export { decodeConf, encodeConf } from "./layout.js";
 export { MalformedFrame, wireVersion } from "./message.js";
 export type { Network } from "./network.js";

@@ -1,4 +1,5 @@
 import { type CoreSnapshot, MessageType } from "./contract.js";
+import { LogHistory } from "./history.js";
 import {
   Cursor,
   confBytes,
@@ -17,9 +18,10 @@ import {
 /**
  * Format of messages between peers: a version byte, u32 length of the core's message, that message, and the payloads of
  * its entries one after the other. The core's part is passed to the core unchanged; its sizes say where each payload
- * ends.
+ * ends. If the version byte has the bit `hasLeaderLog`, a u64 commit index and a `LogHistory` follow.
  */
 export const wireVersion = 1;
+const hasLeaderLog = 0x80;
 const prefixBytes = 5;
 /** Offsets in the header of a message. */
 const flagsAt = 4;
@@ -46,6 +48,13 @@ export interface Frame {
   /** For the core. */
   message: Uint8Array;
   payloads: { index: number; term: number; data: Uint8Array }[];
+  leaderLog?: LeaderLog;
+}
+
+/** What a leader says about its log to a follower that has not responded yet. */
+export interface LeaderLog {
+  commit: number;
+  history: LogHistory;
 }
 
 /** A frame that this version cannot read. It is dropped, like a frame that the network has lost. */
@@ -124,14 +133,27 @@ export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[]
   return frame;
 }
 
+/** Returns a copy of the frame with the leader's log added. */
+export function withLeaderLog(frame: Uint8Array, { commit, history }: LeaderLog): Uint8Array {
+  const encoded = history.encode();
+  const longer = new Uint8Array(frame.length + 8 + encoded.length);
+  longer.set(frame);
+  longer[0] |= hasLeaderLog;
+  setU64(new DataView(longer.buffer), frame.length, commit);
+  longer.set(encoded, frame.length + 8);
+  return longer;
+}
+
 /** Views into the frame, not copies. Throws MalformedFrame. */
 export function decodeFrame(frame: Uint8Array): Frame {
-  if (frame[0] !== wireVersion) throw new MalformedFrame(`version ${frame[0]}, expected ${wireVersion}`);
+  if ((frame[0] & ~hasLeaderLog) !== wireVersion)
+    throw new MalformedFrame(`version ${frame[0]}, expected ${wireVersion}`);
   try {
     const cursor = new Cursor(frame, 1);
     const message = cursor.take(cursor.u32());
     const payloads: Frame["payloads"] = [];
     for (const { index, term, size } of keptEntries(message)) payloads.push({ index, term, data: cursor.take(size) });
+    const leaderLog = frame[0] & hasLeaderLog ? { commit: cursor.u64(), history: LogHistory.read(cursor) } : undefined;
     if (!cursor.done) throw new MalformedFrame("there are bytes after the last payload");
     return {
       from: u64At(message, fromAt),
@@ -140,6 +162,7 @@ export function decodeFrame(frame: Uint8Array): Frame {
       type: u32At(message, 0),
       message,
       payloads,
+      leaderLog,
     };
   } catch (cause) {
     throw asMalformed(cause);

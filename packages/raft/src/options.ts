@@ -29,8 +29,8 @@ export interface RaftNodeOptions {
   /** The role of this member changed, or the leader that it knows. `leaderId` 0: none. May call `propose`. */
   onRole?: (role: RoleName, term: number, leaderId: number) => void;
   /**
-   * Called once, if the log failed, the core crashed or `onCommitted` threw. After that, nothing is acknowledged, sent
-   * or delivered.
+   * Called once, if the log failed, the core crashed, `onCommitted` threw, or the leader lacks entries that are committed
+   * here (`Diverged`). After that, nothing is acknowledged, sent or delivered.
    */
   onFatal: (error: Error) => void;
   /** A follower needs a snapshot. Absent: such followers never catch up. */

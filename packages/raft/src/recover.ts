@@ -1,6 +1,7 @@
 import type { HardState, LoggedEntry } from "@corvo/storage";
 import { type ConfState, type CoreHardState, confOf, type EntryHead } from "./contract.js";
 import { WasmRaftCore } from "./core.js";
+import { LogHistory } from "./history.js";
 import { decodeConf, encodeConf } from "./layout.js";
 import { isAlone, type ResolvedOptions } from "./options.js";
 
@@ -22,6 +23,8 @@ export interface Recovered {
   floor: { index: number; term: number };
   /** Entries after `floor` up to `applied`, for slow followers. */
   heads: EntryHead[];
+  /** The history of the log up to `applied`. */
+  history: LogHistory;
 }
 
 interface Base {
@@ -46,6 +49,7 @@ export async function recover(options: ResolvedOptions): Promise<Recovered> {
   const hardState = hardStateOver(base, log.found.hardState ?? foundingHardState, log.lastIndex);
 
   const members = new Membership(options, base.conf);
+  const history = LogHistory.of(options.snapshot);
   const tail = new Tail(options.coreEntriesKept, base);
   const firstHead = isAlone(base.conf, options.id)
     ? base.index + 1
@@ -54,7 +58,10 @@ export async function recover(options: ResolvedOptions): Promise<Recovered> {
     for await (const slice of log.read(firstHead, hardState.commit)) {
       for (const entry of slice) tail.push(entry);
       const fresh = slice.filter((entry) => entry.index > base.index);
-      for (const entry of fresh) if (entry.type !== 0) members.apply(entry);
+      for (const entry of fresh) {
+        history.add(entry);
+        if (entry.type !== 0) members.apply(entry);
+      }
       if (fresh.length > 0) onCommitted(fresh);
     }
   if (tail.last !== hardState.commit)
@@ -63,7 +70,7 @@ export async function recover(options: ResolvedOptions): Promise<Recovered> {
   const kept = isAlone(members.conf, options.id)
     ? { floor: tail.end, heads: [] }
     : { floor: tail.floor, heads: tail.heads };
-  return { hardState, applied: hardState.commit, conf: members.conf, ...kept };
+  return { hardState, applied: hardState.commit, conf: members.conf, history, ...kept };
 }
 
 const foundingHardState: HardState = { term: foundingTerm, vote: 0, commit: foundingIndex };

@@ -31,7 +31,11 @@ function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: 
     ...given,
     clock,
     engine: engine as unknown as Engine,
-    raft: { confState: new Uint8Array(), compact: async () => {} } as unknown as RaftNode,
+    raft: {
+      confState: new Uint8Array(),
+      historyThrough: () => undefined,
+      compact: async () => {},
+    } as unknown as RaftNode,
     log: { bytes: 0 } as LogStore,
     archive: { sync: async () => {} } as unknown as ArchiveStore,
     snapshots: { create, prune: async () => {} } as unknown as SnapshotStore,

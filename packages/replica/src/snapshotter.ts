@@ -162,12 +162,13 @@ export class Snapshotter {
     if (index <= (this.latest?.index ?? 1)) return;
     failpoint("snapshot-before-cut");
     const conf = raft.confState;
+    const history = raft.historyThrough(index);
     this.lastIndex = index;
     this.logBytesAtLast = this.appended;
     const previous = this.latest;
     const cut = engine.cut();
     try {
-      const writer = await snapshots.create({ index, term, conf });
+      const writer = await snapshots.create({ index, term, conf, history });
       try {
         for (let chunk = cut.next(), total = 0; chunk; chunk = cut.next()) {
           total += chunk.length;

@@ -51,9 +51,9 @@ export async function offerSnapshot(
   const first = await chunks.next();
   if (first.done) throw new Error(`${snapshot.name} is empty`);
   const until = snapshotArchiveEnd(first.value);
-  const { index: at, term, conf } = snapshot;
+  const { index: at, term, conf, history } = snapshot;
   return {
-    meta: { index: at, term, conf },
+    meta: { index: at, term, conf, history },
     records: archive.recordsBetween(archiveEnd, until),
     chunks: behind(first.value, chunks),
   };

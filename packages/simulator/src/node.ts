@@ -54,6 +54,7 @@ export class SimulatedNode {
       segmentBytes: 16 * 1024,
       archiveReserveBytes: 4 * 1024,
       monotonicMs: () => world.nowMs,
+      after: world.clock.after,
       // Tests both ways of syncing: every second seed syncs small records on the calling thread.
       inlineSyncMsMax: world.seed % 2 === 0 ? 1000 : 0,
       onFailure: onFatal,

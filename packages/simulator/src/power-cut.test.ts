@@ -71,8 +71,17 @@ test("the same seed gives the same run", () =>
 test("a power cut at each kind of disk operation", async () => {
   const reports = await atDiskOperations(byKindAndFile, (change) => [[change, { error: "POWER" }]]);
   expect(reports.filter(({ lives }) => lives !== 2)).toEqual([]);
-  expect(reports.some(({ torn }) => torn > 0)).toBe(true);
 });
+
+test("a power cut during a sync of the log can leave a torn record, which the next start removes", () =>
+  withSeed(seedOr(1), async (seed) => {
+    const { changes } = await run(seed, short, []);
+    for (const [at, operation] of changes.entries()) {
+      if (byKind(operation) !== "sync of the log") continue;
+      if ((await run(seed, short, [[at + 1, { error: "POWER" }]])).torn > 0) return;
+    }
+    expect.unreachable("no record was torn");
+  }));
 
 /** Snapshots are written, segments are deleted and the archive grows during repeated power cuts. */
 test("power cuts and failures at random moments", async () => {

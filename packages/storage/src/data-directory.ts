@@ -45,6 +45,10 @@ export interface StorageOptions {
   failpoint?: FailpointHook;
   /** Clock that measures syncs. */
   monotonicMs?: () => number;
+  /** The timer with which the log saves its sync mark. See HardStateOptions. */
+  after?: (delayMs: number, run: () => void) => () => void;
+  /** See SegmentLogOptions. Default: false. */
+  acceptLostEnd?: boolean;
   /** See SegmentLogOptions. Default: 0. */
   inlineSyncMsMax?: number;
   /** Called once per store when it stops permanently. The node must then exit. */

@@ -13,6 +13,7 @@ export {
   readBackup,
 } from "./backup-file.js";
 export { endOfParts, partsOfBackup } from "./backup-parts.js";
+export { checksum } from "./checksum.js";
 export { type CopiedSnapshot, copiedSnapshots, openCopiedSnapshot } from "./copied-snapshots.js";
 export { LogCounters, syncMsBuckets } from "./counters.js";
 export { openStorage, type Storage, type StorageOptions } from "./data-directory.js";
@@ -25,6 +26,7 @@ export { exerciseLogStore, type LogStoreUnderTest } from "./exercise-log-store.j
 export { exerciseSnapshotStore, type SnapshotStoreUnderTest } from "./exercise-snapshot-store.js";
 export * from "./failpoints.js";
 export { FewAtATime } from "./few-at-a-time.js";
+export { markDelayMs } from "./hard-state.js";
 export { DataDirectoryError, type DirectoryIdentity, type LogBackend, type StorageIdentity } from "./identity.js";
 export { createLevelLog, LevelLog, type LevelLogOptions, openLevelLog } from "./level-log.js";
 export * from "./log-store.js";

@@ -31,7 +31,7 @@ exerciseLogStore(
 );
 
 describe("level log", () => {
-  it("one flipped bit in LevelDB's files is refused, or harmless, or loses the end that LevelDB lost itself; values are never altered", async () => {
+  it("one flipped bit in LevelDB's files is refused or harmless, and never loses or alters an entry", async () => {
     const { root, options } = await made();
     const log = await openLevelLog(options);
     for (let index = 1; index <= 40; index++) await log.append({ entries: sampleEntries(index, index, 1, 200) });
@@ -51,7 +51,7 @@ describe("level log", () => {
       try {
         const again = await openLevelLog({ ...options, disk: nodeDisk(copy), levelPath: join(copy, "log-level") });
         const found = await readAll(again);
-        assertEntries(found, sampleEntries(1, 40, 1, 200).slice(0, found.length));
+        assertEntries(found, sampleEntries(1, 40, 1, 200));
         await again.close();
       } catch (error) {
         expect(error).toBeInstanceOf(LogDamaged);

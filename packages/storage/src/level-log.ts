@@ -1,23 +1,25 @@
 import type { ClassicLevel } from "classic-level";
 import { LogCounters } from "./counters.js";
+import { errorCode } from "./disk.js";
 import { type Append, GroupCommit } from "./group-commit.js";
-import { HardStateFile } from "./hard-state.js";
+import { describeLoss, HardStateFile, hardStatePath, logEndOf, readSlots, whyUnusable } from "./hard-state.js";
 import {
   decodeEntry,
   decodeMeta,
+  emptyMeta,
   encodeEntry,
   entryHeadBytes,
   entryKey,
   indexOf,
   levelSeed,
   type Meta,
+  markOf,
   metaKey,
   metaPut,
   type Operation,
 } from "./level-records.js";
-import { type HardState, LogDamaged, type LogFound, type LoggedEntry, type LogStore } from "./log-store.js";
+import { type HardState, LogDamaged, LogEndLost, type LogFound, type LoggedEntry, type LogStore } from "./log-store.js";
 import { logSegmentBytesDefault, type SegmentLogOptions } from "./segment-log.js";
-import { combineHardState } from "./segment-log-open.js";
 import type { DiskPressure, SpaceReserve } from "./space.js";
 
 /** Same options as for segments. `segmentBytes` only sets how much free space counts as a reserve. */
@@ -35,8 +37,8 @@ const spaceCheckBytes = 16 * 1024 * 1024;
 
 /**
  * The log in LevelDB: one synced batch per group commit. LevelDB's own checksums are not sufficient (single flipped
- * bits silently lost or altered values), so every value has one, and all values are read at start. If LevelDB loses the
- * end of its own log together with the meta record, that cannot be detected. Therefore segments are the default.
+ * bits silently lost or altered values), so every value has one, and all values are read at start. LevelDB silently drops a
+ * damaged end of its own log together with the meta record. Only the sync mark in `hard-state` reveals that.
  */
 export class LevelLog implements LogStore, SpaceReserve {
   readonly counters = new LogCounters();
@@ -66,6 +68,7 @@ export class LevelLog implements LogStore, SpaceReserve {
     this.#lengths = lengths;
     this.#bytes = lengths.reduce((sum, length) => sum + length, 0);
     this.#commits = new GroupCommit((appends) => this.#commit(appends), options.onFailure);
+    hardStateFile.onFailure = (error) => this.#commits.fail(error);
     void this.refill();
   }
 
@@ -162,9 +165,10 @@ export class LevelLog implements LogStore, SpaceReserve {
 
   async close(): Promise<void> {
     try {
-      await this.#commits.alone(() =>
-        this.database.batch([metaPut({ ...this.#meta, sealed: true }, this.#seed)], { sync: true }),
-      );
+      await this.#commits.alone(async () => {
+        await this.database.batch([metaPut({ ...this.#meta, sealed: true }, this.#seed)], { sync: true });
+        await this.hardStateFile.flush();
+      });
     } finally {
       this.#commits.close();
       await this.hardStateFile.close();
@@ -209,15 +213,16 @@ export class LevelLog implements LogStore, SpaceReserve {
     const now = meta.hardState ?? before;
     if (this.#durable && (now.term !== before.term || now.vote !== before.vote)) {
       this.options.failpoint?.("hardState.between");
-      this.hardStateFile.write(now.term, now.vote);
-      await this.hardStateFile.sync();
+      await this.hardStateFile.saveVote(now.term, now.vote);
     }
     this.options.failpoint?.("log.afterSync");
   }
 
-  async #putMeta(meta: Meta, operations: Operation[]): Promise<void> {
+  async #putMeta(changed: Meta, operations: Operation[]): Promise<void> {
+    const meta = { ...changed, writes: this.#meta.writes + 1 };
     await this.database.batch([...operations, metaPut(meta, this.#seed)], { sync: this.#durable });
     this.#meta = meta;
+    if (this.#durable) this.hardStateFile.logSynced(markOf(meta));
   }
 }
 
@@ -227,19 +232,9 @@ export async function createLevelLog(options: LevelLogOptions): Promise<void> {
   await options.disk.syncDirectory("");
   const database = await openDatabase(options, true);
   await database.clear();
-  await database.batch(
-    [
-      metaPut(
-        { firstIndex: 1, lastIndex: 0, lastTerm: 0, sealed: false, hardState: undefined },
-        levelSeed(options.identity),
-      ),
-    ],
-    {
-      sync: true,
-    },
-  );
+  await database.batch([metaPut(emptyMeta, levelSeed(options.identity))], { sync: true });
   await database.close();
-  await HardStateFile.create(options.disk, options.hardStatePath ?? "hard-state", options.identity);
+  await HardStateFile.create(options);
 }
 
 /** Opens a log and checks every value. Throws `LogDamaged` if the entries do not match the meta record. */
@@ -249,28 +244,21 @@ export async function openLevelLog(options: LevelLogOptions): Promise<LevelLog> 
     const seed = levelSeed(options.identity);
     const { meta, lengths, problem } = await checkDatabase(database, seed);
     if (problem !== undefined) throw new LogDamaged(name, problem.index, problem.what);
-    const path = options.hardStatePath ?? "hard-state";
-    const opened = await HardStateFile.open(options.disk, path, options.identity);
-    if (opened === undefined || opened.found.best === undefined)
-      throw new LogDamaged(path, 0, "the file is missing, or both slots are damaged");
-    const hardState = combineHardState(meta.hardState, opened.found.best);
-    if (typeof hardState === "string") throw new LogDamaged(path, 0, hardState);
-    const { best, problems } = opened.found;
-    if (
-      (hardState !== undefined && (hardState.term !== best.term || hardState.vote !== best.vote)) ||
-      problems.some((slot) => slot !== undefined)
-    ) {
-      opened.file.write(hardState?.term ?? 0, hardState?.vote ?? 0);
-      await opened.file.sync();
-    }
-    const { firstIndex, lastIndex, lastTerm, sealed } = meta;
+    const { firstIndex, lastIndex, lastTerm, hardState, sealed } = meta;
+    const end = logEndOf(hardState, markOf(meta));
+    const slots = await readSlots(options.disk, options.identity);
+    const why = whyUnusable(slots) ?? describeLoss(slots?.best, end);
+    const lost = why === undefined ? undefined : new LogEndLost(slots?.best ? name : hardStatePath, 0, why);
+    if (lost !== undefined && options.acceptLostEnd !== true) throw lost;
     if (sealed) await database.batch([metaPut({ ...meta, sealed: false }, seed)], { sync: true });
     await database.clear({ gte: entryKey(0), lt: entryKey(firstIndex) }); // left by an interrupted drop
+    // LevelDB has synced everything that it found while it opened.
+    const hardStateFile = await HardStateFile.open(options, slots, end);
     return new LevelLog(
       options,
       database,
-      opened.file,
-      { firstIndex, lastIndex, lastTerm, hardState, sealed },
+      hardStateFile,
+      { firstIndex, lastIndex, lastTerm, hardState, sealed, ...(lost && { lostEnd: lost.message }) },
       { ...meta, sealed: false },
       lengths,
     );
@@ -281,14 +269,19 @@ export async function openLevelLog(options: LevelLogOptions): Promise<LevelLog> 
 }
 
 /** Reads and checks all values. Used by open and by verify. */
-export async function checkDatabase(
+export function checkDatabase(database: Database, seed: number): ReturnType<typeof checkValues> {
+  return checkValues(database, seed).catch((error: Error) => {
+    throw errorCode(error) === "LEVEL_CORRUPTION" ? new LogDamaged(name, 0, error.message) : error;
+  });
+}
+
+async function checkValues(
   database: Database,
   seed: number,
 ): Promise<{ meta: Meta; lengths: number[]; problem?: { index: number; what: string } }> {
-  const nothing: Meta = { firstIndex: 1, lastIndex: 0, lastTerm: 0, sealed: false, hardState: undefined };
   const bytes = await database.get(metaKey);
   const meta = bytes === undefined ? "the meta record is missing" : decodeMeta(bytes, seed);
-  if (typeof meta === "string") return { meta: nothing, lengths: [], problem: { index: 0, what: meta } };
+  if (typeof meta === "string") return { meta: emptyMeta, lengths: [], problem: { index: 0, what: meta } };
   const lengths: number[] = [];
   let next = meta.firstIndex;
   let lastTerm = meta.lastTerm;

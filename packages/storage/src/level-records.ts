@@ -1,4 +1,5 @@
 import { checksum } from "./checksum.js";
+import type { SyncMark } from "./hard-state.js";
 import type { StorageIdentity } from "./identity.js";
 import type { HardState, LoggedEntry } from "./log-store.js";
 
@@ -10,14 +11,27 @@ export interface Meta {
   firstIndex: number;
   lastIndex: number;
   lastTerm: number;
+  /** The number of times that this record was written. It orders the sync marks. */
+  writes: number;
   sealed: boolean;
   hardState: HardState | undefined;
 }
 
+export const emptyMeta: Meta = {
+  firstIndex: 1,
+  lastIndex: 0,
+  lastTerm: 0,
+  writes: 0,
+  sealed: false,
+  hardState: undefined,
+};
+
+export const markOf = ({ writes, lastIndex }: Meta): SyncMark => ({ segment: 0, offset: writes, index: lastIndex });
+
 export type Operation = { type: "put"; key: Buffer; value: Buffer } | { type: "del"; key: Buffer };
 
 export const metaKey = Buffer.from("m");
-const metaBytes = 60;
+const metaBytes = 64;
 export const entryHeadBytes = 16;
 
 export function entryKey(index: number): Buffer {
@@ -56,13 +70,21 @@ function entrySum(index: number, value: Buffer, seed: number): number {
   return checksum(value.subarray(4), checksum(entryKey(index), seed));
 }
 
-/** u64 first, last, last term, term, vote, commit · u32 flags (1 sealed, 2 hard state) · u32 zero · u32 CRC. */
+/** u64 first, last, last term, term, vote, commit, writes · u32 flags (1 sealed, 2 hard state) · u32 CRC. */
 export function metaPut(meta: Meta, seed: number): Operation {
   const value = Buffer.alloc(metaBytes);
   const { term, vote, commit } = meta.hardState ?? { term: 0, vote: 0, commit: 0 };
-  for (const [at, number] of [meta.firstIndex, meta.lastIndex, meta.lastTerm, term, vote, commit].entries())
+  for (const [at, number] of [
+    meta.firstIndex,
+    meta.lastIndex,
+    meta.lastTerm,
+    term,
+    vote,
+    commit,
+    meta.writes,
+  ].entries())
     value.writeBigUInt64LE(BigInt(number), at * 8);
-  value.writeUInt32LE((meta.sealed ? 1 : 0) | (meta.hardState === undefined ? 0 : 2), 48);
+  value.writeUInt32LE((meta.sealed ? 1 : 0) | (meta.hardState === undefined ? 0 : 2), 56);
   value.writeUInt32LE(checksum(value.subarray(0, metaBytes - 4), seed), metaBytes - 4);
   return { type: "put", key: metaKey, value };
 }
@@ -74,14 +96,15 @@ export function decodeMeta(value: Buffer, seed: number): Meta | string {
   ) {
     return "the checksum of the meta record is wrong";
   }
-  const [firstIndex, lastIndex, lastTerm, term, vote, commit] = [0, 8, 16, 24, 32, 40].map((at) =>
+  const [firstIndex, lastIndex, lastTerm, term, vote, commit, writes] = [0, 8, 16, 24, 32, 40, 48].map((at) =>
     Number(value.readBigUInt64LE(at)),
   );
-  const flags = value.readUInt32LE(48);
+  const flags = value.readUInt32LE(56);
   return {
     firstIndex,
     lastIndex,
     lastTerm,
+    writes,
     sealed: (flags & 1) !== 0,
     hardState: flags & 2 ? { term, vote, commit } : undefined,
   };

@@ -50,8 +50,10 @@ export interface LogFound {
   hardState: HardState | undefined;
   /** True after a clean stop. */
   sealed: boolean;
-  /** A damaged last record that was removed, because the log had no seal. It is unknown whether it was acknowledged. */
+  /** An incomplete last record that was removed. Nothing shows that it was ever synced. */
   cut?: { segment: string; offset: number; bytes: number; reason: string };
+  /** Why the log may lack acknowledged entries. It is set only if the caller has accepted that with `acceptLostEnd`. */
+  lostEnd?: string;
 }
 
 /** Thrown at start for damage that is not a torn last record. The node must not serve. The message names the record. */
@@ -65,6 +67,9 @@ export class LogDamaged extends Error {
     this.name = "LogDamaged";
   }
 }
+
+/** The log has lost its end, or may have, and everything before that is intact. `acceptLostEnd` opens it anyway. */
+export class LogEndLost extends LogDamaged {}
 
 /**
  * Rejects all appends permanently: the disk is full and the reserve is used up. `SpaceReserve.pressure` reports this

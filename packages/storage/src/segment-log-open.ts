@@ -1,7 +1,15 @@
 import type { Disk } from "./disk.js";
-import { HardStateFile } from "./hard-state.js";
+import {
+  describeLoss,
+  type FoundSlots,
+  HardStateFile,
+  hardStatePath,
+  logEndOf,
+  readSlots,
+  whyUnusable,
+} from "./hard-state.js";
 import { type LogSegment, openedSegment } from "./log-segment.js";
-import { type HardState, LogDamaged, type LogFound } from "./log-store.js";
+import { LogDamaged, LogEndLost, type LogFound } from "./log-store.js";
 import { encodeRecord, kinds } from "./segment.js";
 import { logSegmentBytesDefault, SegmentLog, type SegmentLogOptions } from "./segment-log.js";
 import { type LogScan, logSegmentIdentity, logSegmentName, type Problem, scanLog } from "./segment-log-scan.js";
@@ -16,6 +24,11 @@ const firstSegmentBytesMax = 4 * 1024 * 1024;
 
 /** Creates an empty log: directory, first segment, hard state. */
 export async function createSegmentLog(options: SegmentLogOptions): Promise<void> {
+  await createFirstSegment(options);
+  await HardStateFile.create(options);
+}
+
+async function createFirstSegment(options: SegmentLogOptions): Promise<void> {
   const { disk, identity } = options;
   const directory = options.directory ?? "log";
   await disk.makeDirectory(directory);
@@ -24,7 +37,6 @@ export async function createSegmentLog(options: SegmentLogOptions): Promise<void
   const path = `${directory}/${logSegmentName(1)}`;
   if (await disk.exists(path)) await disk.remove(path); // left by an interrupted creation
   await (await preallocate(disk, path, bytes, logSegmentIdentity(identity, 1, bytes))).close();
-  await HardStateFile.create(disk, options.hardStatePath ?? "hard-state", identity);
 }
 
 /** Opens a log: reads and checks all of it, and removes a torn end. Throws `LogDamaged` for other damage. */
@@ -32,21 +44,16 @@ export async function openSegmentLog(options: SegmentLogOptions): Promise<Segmen
   const { disk, identity } = options;
   const directory = options.directory ?? "log";
   for (const name of await disk.list(directory)) if (name.endsWith(".tmp")) await disk.remove(`${directory}/${name}`);
-  const scan = await scanLog(disk, directory, identity);
-  const [problem] = scan.problems;
-  if (problem !== undefined) throw new LogDamaged(problem.path, problem.offset, describeProblem(problem));
-  const { damagedEnd } = scan;
-  // Without syncs, a power cut can leave any content.
-  if (damagedEnd !== undefined && options.durable === false) scan.torn = damagedEnd;
-  else if (damagedEnd !== undefined)
-    throw new LogDamaged(
-      damagedEnd.path,
-      damagedEnd.offset,
-      `${describeProblem(damagedEnd)}, unless the server ran with --durable=false`,
-    );
-  if (!scan.sealed && options.durable !== false) await settle(disk, directory, scan);
-  const hardStatePath = options.hardStatePath ?? "hard-state";
-  const { file: hardStateFile, hardState } = await openHardState(options, hardStatePath, scan);
+  let scan = await scanUpToEnd(options, directory);
+  const slots = await readSlots(disk, identity);
+  const lost = lostEndError(scan, slots);
+  if (lost !== undefined) {
+    if (options.acceptLostEnd !== true) throw lost;
+    await dropLostEnd(options, directory, scan);
+    scan = await scanUpToEnd(options, directory);
+  }
+  if (!scan.sealed) await settle(disk, directory, scan);
+  const hardStateFile = await HardStateFile.open(options, slots, logEndOf(scan.hardState, scan.mark));
   if (scan.torn !== undefined) await cutTorn(disk, scan.torn);
   await dropOlder(disk, directory, scan);
   const segments: LogSegment[] = [];
@@ -68,11 +75,49 @@ export async function openSegmentLog(options: SegmentLogOptions): Promise<Segmen
     spares,
     index: scan.index,
     last: scan.last,
-    hardState,
+    hardState: scan.hardState,
     hardStateFile,
     chain,
-    found: foundOf(scan, hardState),
+    found: { ...foundOf(scan), ...(lost && { lostEnd: lost.message }) },
   });
+}
+
+/** Scans the log, and throws `LogDamaged` if it is damaged anywhere but at its end. */
+async function scanUpToEnd({ disk, identity }: SegmentLogOptions, directory: string): Promise<LogScan> {
+  const scan = await scanLog(disk, directory, identity);
+  const [problem] = scan.problems;
+  if (problem !== undefined) throw new LogDamaged(problem.path, problem.offset, describeProblem(problem));
+  return scan;
+}
+
+/** Returns the evidence that the log has lost its end, from its own files and from the sync mark. */
+export function findLostEnd(scan: LogScan, slots: FoundSlots | undefined): Problem | undefined {
+  const { damagedEnd, segments, active, last } = scan;
+  const loss = describeLoss(slots?.best, logEndOf(scan.hardState, scan.mark));
+  if (loss === undefined) return damagedEnd;
+  if (damagedEnd !== undefined) return { ...damagedEnd, what: `${damagedEnd.what}; ${loss}` };
+  const { path, records, end } = segments[active];
+  return { path, record: records, offset: end, index: last.index + 1, what: loss };
+}
+
+function lostEndError(scan: LogScan, slots: FoundSlots | undefined): LogEndLost | undefined {
+  const problem = findLostEnd(scan, slots);
+  if (problem !== undefined) return new LogEndLost(problem.path, problem.offset, describeProblem(problem));
+  const unusable = whyUnusable(slots);
+  return unusable === undefined ? undefined : new LogEndLost(hardStatePath, 0, unusable);
+}
+
+/** Removes everything after the last intact record, so that the log continues from there. */
+async function dropLostEnd(options: SegmentLogOptions, directory: string, scan: LogScan): Promise<void> {
+  const { disk } = options;
+  const last = scan.segments.findLast(({ records }) => records > 0);
+  for (const { path } of scan.segments.filter(({ number }) => number > (last?.number ?? 0)).reverse()) {
+    await disk.remove(path);
+    await disk.syncDirectory(directory);
+  }
+  if (last === undefined) return await createFirstSegment(options);
+  const offset = last.lastKind === kinds.continued ? last.lastOffset : last.end;
+  await cutTorn(disk, { path: last.path, offset, end: Math.max(last.sizeBytes, last.allocatedBytes) });
 }
 
 export function describeProblem(problem: Problem): string {
@@ -104,54 +149,13 @@ async function settle(disk: Disk, directory: string, scan: LogScan): Promise<voi
 }
 
 /** Overwrites a torn write with zeros, so that no later start can mistake it for a record. */
-export async function cutTorn(disk: Disk, torn: NonNullable<LogScan["torn"]>): Promise<void> {
+export async function cutTorn(disk: Disk, torn: { path: string; offset: number; end: number }): Promise<void> {
   const file = await disk.open(torn.path, "write");
   try {
     await writeZeros(file, torn.offset, torn.end);
     await file.sync();
   } finally {
     await file.close();
-  }
-}
-
-/**
- * Determines term and vote from the log and the slot file. The slot file changes only after the batch record is
- * durable. If it is ahead of an intact log, the log has lost durable data.
- */
-export function combineHardState(
-  log: HardState | undefined,
-  slot: { term: number; vote: number },
-): HardState | undefined | string {
-  const known = log ?? { term: 0, vote: 0, commit: 0 };
-  if (slot.term > known.term || (slot.term === known.term && slot.vote !== 0 && slot.vote !== known.vote)) {
-    return `it contains term ${slot.term} and vote ${slot.vote}, the log only term ${known.term} and vote ${known.vote}: the log has lost a durable record`;
-  }
-  return log;
-}
-
-async function openHardState(
-  options: SegmentLogOptions,
-  path: string,
-  scan: LogScan,
-): Promise<{ file: HardStateFile; hardState: HardState | undefined }> {
-  const opened = await HardStateFile.open(options.disk, path, options.identity);
-  if (opened === undefined) throw new LogDamaged(path, 0, "the file is missing");
-  const { file, found } = opened;
-  try {
-    if (found.best === undefined) throw new LogDamaged(path, 0, `both slots are damaged: ${found.problems[0]}`);
-    const hardState = combineHardState(scan.hardState, found.best);
-    if (typeof hardState === "string") throw new LogDamaged(path, 0, hardState);
-    const behind =
-      hardState !== undefined && (hardState.term !== found.best.term || hardState.vote !== found.best.vote);
-    // After an unclean stop, the newest slot may be only in the page cache, so it is written again.
-    if (behind || !scan.sealed || found.problems.some((problem) => problem !== undefined)) {
-      file.write(hardState?.term ?? 0, hardState?.vote ?? 0);
-      await file.sync();
-    }
-    return { file, hardState };
-  } catch (error) {
-    await file.close();
-    throw error;
   }
 }
 
@@ -174,12 +178,12 @@ async function openSealed(active: LogSegment, lastIndex: number, chain: number):
   return sum;
 }
 
-function foundOf(scan: LogScan, hardState: HardState | undefined): LogFound {
+function foundOf(scan: LogScan): LogFound {
   return {
     firstIndex: scan.index.count === 0 ? scan.last.index + 1 : scan.index.firstOf(0),
     lastIndex: scan.last.index,
     lastTerm: scan.last.term,
-    hardState,
+    hardState: scan.hardState,
     sealed: scan.sealed,
     ...(scan.torn === undefined
       ? {}

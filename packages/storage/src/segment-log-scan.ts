@@ -1,6 +1,7 @@
 import { BatchIndex } from "./batch-index.js";
 import { decodeBatch, endsWithMark, type LogPosition } from "./batch-record.js";
 import type { Disk, DiskFile } from "./disk.js";
+import { emptyLogMark, type SyncMark } from "./hard-state.js";
 import type { StorageIdentity } from "./identity.js";
 import type { HardState } from "./log-store.js";
 import {
@@ -52,20 +53,27 @@ export interface LogScan {
   active: number;
   index: BatchIndex;
   last: LogPosition;
+  /** The end of the last record that contains entries, a hard state or a reset. */
+  mark: SyncMark;
   hardState: HardState | undefined;
   sealed: boolean;
   /** Checksum of the last record. */
   chain: number;
   /** Rest of a last record that was never synced. It can be removed. */
   torn?: Problem & { end: number };
-  /** Damage at the end of the log that a power cut cannot explain. The lost records may have been acknowledged. */
-  damagedEnd?: Problem & { end: number };
+  /**
+   * The first damage after the last intact record that a power cut cannot explain, if everything before it is intact. The
+   * lost records may have been acknowledged.
+   */
+  damagedEnd?: Problem;
   records: number;
   batches: number;
   /** A reset made the segments before this number obsolete. */
   keepFrom: number;
-  /** Errors that a torn write cannot explain. */
+  /** All errors that a torn write cannot explain, unless they are only a `damagedEnd`. */
   problems: Problem[];
+  /** True: dropping the end of the log would not solve all problems, or would destroy intact data. */
+  isDamagedInside: boolean;
 }
 
 export function logSegmentName(number: number): string {
@@ -90,6 +98,7 @@ export async function scanLog(disk: Disk, directory: string, identity: StorageId
     active: 0,
     index: new BatchIndex(),
     last: { index: 0, term: 0 },
+    mark: emptyLogMark,
     hardState: undefined,
     sealed: false,
     chain: 0,
@@ -97,6 +106,7 @@ export async function scanLog(disk: Disk, directory: string, identity: StorageId
     batches: 0,
     keepFrom: 0,
     problems: [],
+    isDamagedInside: false,
   };
   const names = (await disk.list(directory)).filter((name) => /^\d{10}\.seg$/.test(name));
   let open = true; // the records of the previous segment continue in this one
@@ -144,6 +154,7 @@ export async function scanLog(disk: Disk, directory: string, identity: StorageId
       what: `the segment after ${logSegmentName(last.number)} is missing`,
     });
   }
+  if (!scan.isDamagedInside) [scan.damagedEnd] = scan.problems.splice(0);
   return scan;
 }
 
@@ -162,6 +173,9 @@ async function scanSegment(
   const expected = logSegmentIdentity(identity, number, allocatedBytes);
   const header = headerProblem(headerBytes, expected);
   if (header !== undefined) scan.problems.push({ path: file.path, offset: 0, what: header });
+  // An intact header of another node or of a newer version means that the file is not ours to drop.
+  if (header !== undefined && (typeof stored !== "string" || stored.endsWith("is unknown")))
+    scan.isDamagedInside = true;
   // The correct header is known without reading it, so records after a damaged header can still be checked.
   const seed = seedOf(encodeSegmentHeader(expected));
   const segment: ScannedSegment = {
@@ -195,10 +209,14 @@ async function scanSegment(
         });
       const what = takeRecord(scan, number, record);
       if (what !== undefined) scan.problems.push({ ...place, what });
+      if (scan.problems.length > 0) scan.isDamagedInside = true;
       segment.lastOffset = record.offset;
       segment.end = record.end;
       segment.records++;
-      if (record.kind === kinds.batch || record.kind === kinds.reset) segment.batches++;
+      if (record.kind === kinds.batch || record.kind === kinds.reset) {
+        segment.batches++;
+        scan.mark = { segment: number, offset: record.end, index: scan.last.index };
+      }
       segment.lastKind = record.kind;
       continue;
     }
@@ -207,8 +225,7 @@ async function scanSegment(
     if (sizeBytes < allocatedBytes) {
       // A segment has its full size on disk before it gets its name, so a power cut cannot shorten it.
       const what = `the file has only ${sizeBytes} of its ${allocatedBytes} bytes, so records from here on may be missing: this is damage, not a torn write`;
-      if (isActive) scan.damagedEnd = { ...place, what, end: allocatedBytes };
-      else scan.problems.push({ ...place, what });
+      scan.problems.push({ ...place, what });
       return segment;
     }
     if (!isActive) {
@@ -235,7 +252,7 @@ async function scanSegment(
 /**
  * Decides whether the bytes after the last intact record of the active segment are empty, a torn write, or damage. A
  * power cut loses unsynced sectors and leaves the zeros with which segments are filled. A record with such a gap was
- * therefore never synced; a record without a gap is damaged.
+ * therefore torn, unless the sync mark in `hard-state` lies after it. A record without a gap is damaged.
  */
 async function judgeEnd(
   scan: LogScan,
@@ -251,6 +268,7 @@ async function judgeEnd(
   const tail = await examineTail(file, place.offset, behind, to, segment.sizeBytes, segment.seed, alignmentOf("log"));
   const what = damage?.what ?? "there are bytes where the header of a record is missing";
   if (tail.intactAt !== undefined) {
+    scan.isDamagedInside = true;
     scan.problems.push({
       ...place,
       what: `${what}, but an intact record follows at offset ${tail.intactAt}: this is damage, not a torn write`,
@@ -268,13 +286,12 @@ async function judgeEnd(
       end > segment.sizeBytes ||
       hasGapAtSector(bytes, place.offset) ||
       (damage?.end === undefined ? !endsWithMark(bytes) : bytes.at(-1) === 0);
-    const found = { ...place, what, end: Math.max(tail.usedEnd, place.offset) };
-    if (hasGap) scan.torn = found;
+    if (hasGap) scan.torn = { ...place, what, end: Math.max(tail.usedEnd, place.offset) };
     else
-      scan.damagedEnd = {
-        ...found,
+      scan.problems.push({
+        ...place,
         what: `${what}, but the record was written completely: this is damage, not a torn write`,
-      };
+      });
   }
 }
 

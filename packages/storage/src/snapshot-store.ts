@@ -3,6 +3,8 @@ export interface SnapshotMeta {
   term: number;
   /** Opaque to storage: membership as raft's wire bytes. */
   conf: Uint8Array;
+  /** Opaque to storage: Raft's summary of the log up to `index`. A snapshot that was restored from a backup has none. */
+  history?: Uint8Array;
   /**
    * Another member has sent it. Only such a snapshot may be ahead of the log, which it is about to replace. If this member's own snapshot is
    * ahead, the log has lost its end. Default: false.

@@ -1,13 +1,21 @@
-import { type Disk, readWholeFile } from "./disk.js";
-import { decodeSlots } from "./hard-state.js";
+import type { Disk } from "./disk.js";
+import {
+  describeLoss,
+  type FoundSlots,
+  hardStatePath,
+  logEndOf,
+  readSlots,
+  slotDistanceBytes,
+  whyUnusable,
+} from "./hard-state.js";
 import type { DirectoryIdentity } from "./identity.js";
 import { checkDatabase, openDatabase } from "./level-log.js";
-import { levelSeed } from "./level-records.js";
+import { levelSeed, markOf } from "./level-records.js";
 import { LogDamaged } from "./log-store.js";
-import { combineHardState } from "./segment-log-open.js";
+import { findLostEnd } from "./segment-log-open.js";
 import { type LogScan, type Problem, scanLog } from "./segment-log-scan.js";
 import type { Repairer } from "./verify-repair.js";
-import { fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./verify-report.js";
+import { afterLostEnd, fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./verify-report.js";
 import type { InspectedLog, InspectedSnapshot } from "./verify-snapshots.js";
 
 export async function checkLog(
@@ -24,9 +32,13 @@ export async function checkLog(
   const lastIndex = scan.last.index;
   report.log = { firstIndex, lastIndex, sealed: scan.sealed };
   for (const problem of scan.problems) report.problems.push({ ...problem, ...lossOf(problem, lastIndex, snapshots) });
-  const agrees = await checkHardState(disk, identity, scan, report, repairer);
-  const whole = scan.problems.length === 0 && agrees;
-  if (scan.problems.length === 0) await checkEnd(scan, { firstIndex, lastIndex, whole }, snapshots, report, repairer);
+  const slots = await readSlots(disk, identity);
+  const lostEnd = scan.problems.length === 0 ? findLostEnd(scan, slots) : undefined;
+  if (lostEnd !== undefined) report.problems.push({ ...lostEnd, ...adviceForLostEnd(lastIndex) });
+  await checkHardState(slots, identity, report, repairer);
+  const isIntact = scan.problems.length === 0 && lostEnd === undefined;
+  const whole = isIntact && slots?.best !== undefined;
+  if (isIntact) await checkEnd(scan, { firstIndex, lastIndex, whole }, snapshots, report, repairer);
   return { firstIndex, lastIndex, whole };
 }
 
@@ -68,8 +80,11 @@ export async function checkLevel(
     report.log = { firstIndex, lastIndex, sealed };
     if (problem !== undefined)
       report.problems.push({ path, offset: 0, ...problem, ...lossOf(problem, problem.index ?? 0, snapshots) });
-    const agrees = await checkHardState(disk, identity, { hardState: meta.hardState }, report, repairer);
-    const whole = problem === undefined && agrees;
+    const slots = await readSlots(disk, identity);
+    const what = problem === undefined ? describeLoss(slots?.best, logEndOf(meta.hardState, markOf(meta))) : undefined;
+    if (what !== undefined) report.problems.push({ path, offset: 0, what, ...adviceForLostEnd(lastIndex) });
+    await checkHardState(slots, identity, report, repairer);
+    const whole = problem === undefined && what === undefined && slots?.best !== undefined;
     const early = whole ? endsEarly({ firstIndex, lastIndex }, snapshots) : undefined;
     if (early !== undefined) report.problems.push({ path, offset: 0, index: lastIndex, ...early });
     return { firstIndex, lastIndex, whole };
@@ -92,16 +107,6 @@ async function checkEnd(
   repairer: Repairer | undefined,
 ): Promise<void> {
   const early = endsEarly(log, snapshots);
-  if (scan.damagedEnd !== undefined) {
-    const { end: _, ...problem } = scan.damagedEnd;
-    const lost = `the entries of the log from ${problem.index} on; they may have been acknowledged`;
-    report.problems.push({
-      ...problem,
-      lost,
-      next: `${fromBackup}, or continue without them: corvo server --durable=false, once`,
-    });
-    return;
-  }
   if (scan.torn === undefined) {
     const { path, records, lastOffset: offset } = scan.segments[scan.active];
     if (early !== undefined)
@@ -148,7 +153,7 @@ function endsEarly(
   return {
     what: `the log ends at entry ${log.lastIndex}, but ${newest.file.path} contains entries up to ${newest.index}`,
     lost: `the end of the log, including acknowledged requests after that snapshot${held}`,
-    next: `${fromBackup}, or continue without the lost data: corvo server --durable=false, once`,
+    next: afterLostEnd,
   };
 }
 
@@ -167,53 +172,36 @@ function lossOf(
   return { lost: `the entries of the log from ${from} on, including acknowledged requests${held}`, next: fromBackup };
 }
 
-/** Returns whether term and vote match the log. */
+function adviceForLostEnd(lastIndex: number): Pick<VerifyProblem, "lost" | "next"> {
+  return {
+    lost: `the entries of the log from ${lastIndex + 1} on; they may have been acknowledged`,
+    next: afterLostEnd,
+  };
+}
+
+/** Reports damage of the file `hard-state` itself. One damaged slot can be repaired from the other. */
 async function checkHardState(
-  disk: Disk,
+  slots: FoundSlots | undefined,
   identity: DirectoryIdentity,
-  scan: Pick<LogScan, "hardState">,
   report: VerifyReport,
   repairer: Repairer | undefined,
-): Promise<boolean> {
-  const path = "hard-state";
-  const bytes = await readWholeFile(disk, path);
-  const proof = "the proof that the end of the log is complete; term and vote are also in the log";
-  if (bytes === undefined) {
-    report.problems.push({
-      path,
-      offset: 0,
-      what: "the file is missing",
-      lost: proof,
-      next: `restore the file from the same point in time, or ${fromBackup}`,
-    });
-    return false;
+): Promise<void> {
+  const path = hardStatePath;
+  if (slots !== undefined) {
+    const records = slots.problems.filter((problem) => problem === undefined).length;
+    report.files.push({ path, kind: "hard state", bytes: slots.sizeBytes, records });
   }
-  const { best, problems } = decodeSlots(bytes, identity);
-  report.files.push({
-    path,
-    kind: "hard state",
-    bytes: bytes.length,
-    records: problems.filter((problem) => problem === undefined).length,
-  });
-  const combined = best === undefined ? undefined : combineHardState(scan.hardState, best);
-  if (typeof combined === "string") {
-    report.problems.push({
-      path,
-      offset: 0,
-      what: combined,
-      lost: "records at the end of the log, including acknowledged requests",
-      next: fromBackup,
-    });
+  const unusable = whyUnusable(slots);
+  if (unusable !== undefined) {
+    const lost = "the proof that the end of the log is complete; term and vote are also in the log";
+    report.problems.push({ path, offset: 0, what: unusable, lost, next: afterLostEnd });
   }
-  for (const [slot, what] of problems.entries()) {
+  if (slots?.best === undefined) return;
+  for (const [record, what] of slots.problems.entries()) {
     if (what === undefined) continue;
-    const repairable = best !== undefined && typeof combined !== "string";
-    const advice = repairable
-      ? { lost: "nothing: the other slot matches the log", next: withRepair }
-      : { lost: proof, next: fromBackup };
-    const problem: VerifyProblem = { path, record: slot, offset: slot * 4096, what, ...advice };
+    const advice = { lost: "nothing: the other slot is intact", next: withRepair };
+    const problem: VerifyProblem = { path, record, offset: record * slotDistanceBytes, what, ...advice };
     report.problems.push(problem);
-    if (repairable) await repairer?.slot(problem, identity, combined ?? best);
+    await repairer?.slot(problem, identity, slots, slots.best);
   }
-  return best !== undefined && typeof combined !== "string";
 }

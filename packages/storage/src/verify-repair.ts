@@ -1,7 +1,7 @@
 import { writeFooter } from "./archive-footer.js";
 import type { ArchiveScan } from "./archive-scan.js";
 import { type Disk, writeWholeFile } from "./disk.js";
-import { HardStateFile } from "./hard-state.js";
+import { type FoundSlots, HardStateFile, type LogEnd } from "./hard-state.js";
 import { type DirectoryIdentity, encodeIdentity } from "./identity.js";
 import { cutTorn } from "./segment-log-open.js";
 import type { LogScan } from "./segment-log-scan.js";
@@ -22,17 +22,10 @@ export class Repairer {
     done(problem, `removed: ${torn.end - torn.offset} bytes from offset ${torn.offset} on were overwritten with zeros`);
   }
 
-  async slot(
-    problem: VerifyProblem,
-    identity: DirectoryIdentity,
-    promised: { term: number; vote: number },
-  ): Promise<void> {
-    const opened = await HardStateFile.open(this.disk, problem.path, identity);
-    if (opened === undefined) return;
-    opened.file.write(promised.term, promised.vote); // overwrites the damaged slot
-    await opened.file.sync();
-    await opened.file.close();
-    done(problem, `rewritten: term ${promised.term}, vote ${promised.vote}`);
+  /** Copies the intact slot of the hard state over the damaged one. */
+  async slot(problem: VerifyProblem, identity: DirectoryIdentity, slots: FoundSlots, intact: LogEnd): Promise<void> {
+    await (await HardStateFile.open({ disk: this.disk, identity }, slots, intact)).close();
+    done(problem, `rewritten: term ${intact.term}, vote ${intact.vote}`);
   }
 
   async footer(problem: VerifyProblem, scan: ArchiveScan, seed: number): Promise<void> {

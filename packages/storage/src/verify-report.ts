@@ -31,3 +31,6 @@ export interface VerifyReport {
 
 export const withRepair = "run verify with --repair, which rewrites it";
 export const fromBackup = "restore a backup";
+export const afterLostEnd =
+  "if the node belongs to a cluster, start it, and it copies the data from the others. On a single node, restore a backup, " +
+  "or accept the loss: start the server once with --durable=false, stop it, and start it as usual";

@@ -30,6 +30,8 @@ export interface ClusterFile {
   unsynced?: string;
   /** This member is joining again, because its data are damaged. */
   rejoin?: Rejoin;
+  /** Why this member has stopped for good: it holds committed entries that the leader lacks. */
+  diverged?: string;
   /** When it joined again because of damaged data, in Unix milliseconds. */
   rejoinedMs?: readonly number[];
 }

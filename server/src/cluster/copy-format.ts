@@ -29,6 +29,7 @@ interface CopyHead {
   index: number;
   term: number;
   conf: string;
+  history?: string;
   frame: string;
 }
 
@@ -48,8 +49,8 @@ export async function* encodeCopy({ transfer, frame }: OfferedSnapshot): AsyncGe
 }
 
 async function* partsOf({ meta, records, chunks }: SnapshotTransfer, frame: Uint8Array): AsyncGenerator<Uint8Array[]> {
-  const { index, term, conf } = meta;
-  const head: CopyHead = { index, term, conf: toHex(conf), frame: toHex(frame) };
+  const { index, term, conf, history } = meta;
+  const head: CopyHead = { index, term, conf: toHex(conf), history: history && toHex(history), frame: toHex(frame) };
   const text = Buffer.from(JSON.stringify(head));
   yield [start(part.head, text.length), text];
   for await (const { place, bytes } of records) {
@@ -80,7 +81,7 @@ export async function decodeCopy(
   const parts = readParts(stream);
   const first = await parts.next();
   if (first.done || first.value.kind !== part.head) throw new CopyDamaged("the copy has no head");
-  const { index, term, conf, frame } = JSON.parse(first.value.body.toString()) as CopyHead;
+  const { index, term, conf, history, frame } = JSON.parse(first.value.body.toString()) as CopyHead;
   let next = await parts.next();
   async function* all(kind: number): AsyncGenerator<Buffer> {
     for (; !next.done && next.value.kind === kind; next = await parts.next()) yield next.value.body;
@@ -97,7 +98,7 @@ export async function decodeCopy(
     if (next.done || next.value.kind !== part.end) throw new CopyDamaged("the copy is not complete");
     received();
   }
-  const meta = { index, term, conf: fromHex(conf) };
+  const meta = { index, term, conf: fromHex(conf), history: history === undefined ? undefined : fromHex(history) };
   return { frame: fromHex(frame), transfer: { meta, records: records(), chunks: chunks() } };
 }
 

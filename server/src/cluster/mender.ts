@@ -1,7 +1,8 @@
 import type { Clock } from "@corvo/protocol";
+import { Diverged } from "@corvo/raft";
 import type { MemberFacts } from "@corvo/replica";
 import type { Log } from "../log.js";
-import type { KeptClusterFile } from "./cluster-file.js";
+import type { ClusterFile, KeptClusterFile } from "./cluster-file.js";
 import { damageIn } from "./damage.js";
 import type { Membership } from "./membership.js";
 import { randomMemberId } from "./new-member.js";
@@ -31,10 +32,15 @@ export class Mender {
   ) {}
 
   /**
-   * The replica has stopped for this reason. True: its data are damaged, others have them, and this node starts again to get them. False: the
-   * process must end.
+   * The replica has stopped for this reason. Returns false if the process must end. Otherwise this node starts again, either to replace its
+   * damaged data with that of the others, or to wait for an operator because it has diverged.
    */
   mend(cause: unknown): boolean {
+    if (cause instanceof Diverged) {
+      this.hasStopped = true;
+      this.restartWith({ diverged: cause.message });
+      return true;
+    }
     const reason = this.membership.hasPeers ? damageIn(cause) : undefined;
     if (reason === undefined) return false;
     this.log.error("the data of this node are damaged; it joins its cluster again", { reason });
@@ -94,10 +100,14 @@ export class Mender {
   }
 
   private joinAgain(reason: string): void {
+    this.restartWith({ rejoin: { member: randomMemberId(), ...this.file.content.rejoin, reason, hidden: true } });
+  }
+
+  /** Leaves a note for the next start in the cluster file, and starts again. */
+  private restartWith(note: Partial<ClusterFile>): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.fallSilent();
-    const rejoin = { member: randomMemberId(), ...this.file.content.rejoin, reason, hidden: true };
-    this.file.change({ rejoin }).then(this.reopen, this.onFatal);
+    this.file.change(note).then(this.reopen, this.onFatal);
   }
 }

@@ -1,4 +1,5 @@
 import { Counter, Gauge, type Registry } from "prom-client";
+import { divergedGauge } from "../cluster/diverged.js";
 import type { Membership } from "../cluster/membership.js";
 import { isReachable, memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
@@ -34,6 +35,8 @@ export function clusterMetrics(
     "Nodes that this one has heard within 2 s, including itself.",
     () => rows().filter(({ reachable }) => reachable).length,
   );
+  // A node that has diverged serves only this gauge, with the value 1.
+  gauge(divergedGauge.name, divergedGauge.help, () => 0);
   counter("corvo_cluster_elections_total", "Changes of the leader.", () => elections.count);
   gauge(
     "corvo_cluster_failover_seconds",

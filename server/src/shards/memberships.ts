@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
+import { waitIfDiverged } from "../cluster/diverged.js";
 import { type Membership, MustReopen } from "../cluster/membership.js";
 import { findCluster } from "../cluster/place.js";
 import type { Log } from "../log.js";
@@ -25,6 +26,7 @@ export async function findClusters(
   damaged: boolean,
 ): Promise<Found> {
   await settleShards(options);
+  await waitIfDiverged(options, log, signal, early);
   const found: (ClusterFile | undefined)[] = [];
   for (let shard = 0; shard < options.shards; shard++) {
     const own = optionsOfShard(options, shard);

@@ -15,6 +15,7 @@ import type { ServerOptions } from "./options.js";
 const retryAfterMs = 1000;
 /** Responses that are still being sent when the node begins to serve get so long. */
 const graceMs = 1000;
+const metricsPaths = ["/metrics", "/api/v1/metrics"];
 /** A method of RPC: `/package.Service/Method`. */
 const rpcPath = /^\/\w+(\.\w+)+\/\w+$/;
 
@@ -22,6 +23,11 @@ const rpcPath = /^\/\w+(\.\w+)+\/\w+$/;
 export interface StartState {
   /** What the node does now, in the words of a sentence: "the node is starting". */
   reason: string;
+  /**
+   * Metrics in the text format of Prometheus. While they are set, they are served without a credential, because a node
+   * that has not opened its data cannot check one.
+   */
+  metrics?: string;
   /** Whether the node has no other nodes. Clients then have nowhere else to go, so `/healthz` must make them wait. */
   isAlone: boolean;
 }
@@ -43,8 +49,12 @@ export function answerEarly(port: Port, options: ServerOptions, log: Log, isAlon
     "/readyz": () => [503, { error: early.reason, code: "UNHEALTHY" }],
   };
   const probe: NodeHandler = (req, res) => {
-    const [status, body] = probes[pathOf(req)]();
     closeAfter(req, res);
+    if (metricsPaths.includes(pathOf(req))) {
+      res.setHeader("content-type", "text/plain; version=0.0.4; charset=utf-8");
+      return void res.end(early.metrics ?? "");
+    }
+    const [status, body] = probes[pathOf(req)]();
     res.statusCode = status;
     res.setHeader("content-type", "application/json");
     res.end(JSON.stringify(body));
@@ -58,7 +68,7 @@ export function answerEarly(port: Port, options: ServerOptions, log: Log, isAlon
   };
   const placement: Placement = {
     active: true,
-    isHere: ({ path }) => Object.hasOwn(probes, path),
+    isHere: ({ path }) => Object.hasOwn(probes, path) || (early.metrics !== undefined && metricsPaths.includes(path)),
     decide: async () => false,
     forward: refuse,
   };

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { LogEndLost } from "@corvo/storage";
 import { clusterFileName } from "../cluster/cluster-file.js";
 import type { Bind } from "./cluster-options.js";
 import type { ServerOptions } from "./options.js";
@@ -111,7 +112,8 @@ function ofDirectory({ code, path, syscall }: SystemError, dataDir: string): Sta
 
 const ofData = new Set(["DataDirectoryError", "LogDamaged", "ArchiveDamaged", "SnapshotDamaged", "RecoveryError"]);
 
-function ofContent({ name, message }: Error, dataDir: string): StartFailure | undefined {
+function ofContent(cause: Error, dataDir: string): StartFailure | undefined {
+  const { name, message } = cause;
   if (!ofData.has(name)) return undefined;
   if (/ is in use by /.test(message)) return { message, hint: `stop that server, or ${anotherPlace}` };
   if (/its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version/.test(message))
@@ -122,10 +124,10 @@ function ofContent({ name, message }: Error, dataDir: string): StartFailure | un
       hint: "to divide them: corvo backup FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
     };
   if (/--raft-shards/.test(message)) return { message, hint: `the number of shards never changes; or ${anotherPlace}` };
-  if (/--durable=false/.test(message))
+  if (cause instanceof LogEndLost || /--durable=false/.test(message))
     return {
       message,
-      hint: `copy ${dataDir}, then restore a backup, or continue without the lost data: corvo server --durable=false, once`,
+      hint: `copy ${dataDir}, then restore a backup, or continue without the lost data: start once with --durable=false, stop the server, and start it as usual`,
     };
   return { message, hint: checkHint(dataDir) };
 }

@@ -63,16 +63,19 @@ async function openFiles(
     logBackend: options.logBackend,
     levelPath: `${root}/log-level`,
     durable: options.durable,
+    // A node with peers gets the lost entries from them instead.
+    acceptLostEnd: !options.durable && (member?.others ?? []).length === 0,
     segmentBytes: options.logSegmentBytes,
     archiveReserveBytes: options.archiveReserveBytes,
     failpoint: atStorageFailpoint,
     monotonicMs: () => options.clock.monotonicMs(),
+    after: (delayMs, run) => options.clock.after(delayMs, run, { unref: true }),
     inlineSyncMsMax: 1,
     onFailure,
     onArchiveDamaged,
   });
   const { fresh } = storage.found;
-  const { firstIndex, lastIndex, sealed, cut } = storage.found.log;
+  const { firstIndex, lastIndex, sealed, cut, lostEnd } = storage.found.log;
   log.info(fresh ? "data directory created" : "data directory opened", {
     data_dir: root,
     cluster_id: storage.identity.clusterId,
@@ -80,12 +83,17 @@ async function openFiles(
     last_index: lastIndex,
     ...(!fresh && { clean_stop: sealed }),
   });
-  // With --durable=false, the start also removes a damaged end, and responses do not wait for the disk.
-  const cutMessage = options.durable
-    ? "removed a torn last record of the log, which was never acknowledged"
-    : `removed the damaged end of the log; entries after ${lastIndex} are lost and may have been acknowledged`;
+  if (lostEnd !== undefined)
+    log.warn(
+      `continuing without the end of the log; entries after ${lastIndex} are lost and may have been acknowledged`,
+      {
+        reason: lostEnd,
+      },
+    );
+  // With --durable=false, responses do not wait for the disk.
+  const acknowledged = options.durable ? "was never acknowledged" : "may have been acknowledged";
   if (cut)
-    log.warn(cutMessage, {
+    log.warn(`removed a torn last record of the log, which ${acknowledged}`, {
       segment: cut.segment,
       offset: cut.offset,
       bytes: cut.bytes,

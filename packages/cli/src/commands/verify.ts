@@ -36,7 +36,7 @@ export const verify: CommandSpec = {
     if (left === 0) return;
     throw new Failure(exitCodes.failed, `${directory} is damaged: ${left} ${left === 1 ? "problem" : "problems"}`, {
       hint: repair
-        ? "this cannot be mended without a loss: restore a backup, or copy the files from another node"
+        ? 'this cannot be repaired without losing data; the line "next" of each problem says what you can do'
         : `keep a copy, then: corvo verify ${directory} --repair`,
     });
   },

@@ -87,7 +87,10 @@ export class Machine {
     const node = this.node as RaftNode;
     const index = node.appliedIndex;
     const term = this.committed.find((entry) => entry.index === index)?.term ?? this.saved?.meta.term ?? 1;
-    this.saved = { meta: { index, term, conf: node.confState }, state: this.state.slice() };
+    this.saved = {
+      meta: { index, term, conf: node.confState, history: node.historyThrough(index) },
+      state: this.state.slice(),
+    };
     return this.saved.meta;
   }
 

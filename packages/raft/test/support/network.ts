@@ -18,10 +18,12 @@ export class SimulatedNetwork {
     readonly random: SeededRandom,
   ) {}
 
-  /** The network interface of a process of member `id`. One that has crashed cannot disconnect the next. */
+  /** The network interface of a process of member `id`. One that has crashed sends nothing, and cannot disconnect the next. */
   of(id: number, isRunning = () => true): Network {
     return {
-      send: (to, frame) => this.#send(id, to, frame),
+      send: (to, frame) => {
+        if (isRunning()) this.#send(id, to, frame);
+      },
       onMessage: (receive) => {
         if (!isRunning()) return;
         if (receive === undefined) this.#receivers.delete(id);

@@ -4,13 +4,13 @@ import type { Replica } from "../replica.js";
 import { Agreement } from "./agreement.js";
 
 /** Member 1 of `voters`, whose state has the hash 7 after entry 1024. */
-function memberOf(voters: number[], role = "follower") {
+function memberOf(voters: number[], role = "follower", leaderId = 2) {
   const stopped: string[] = [];
   const replica = {
     engine: { hashMarks: () => [{ index: 1024, low: 7, high: 0 }] },
     stopNow: ({ name, message }: Error) => stopped.push(`${name}: ${message}`),
   } as unknown as Replica;
-  const raft = { id: 1, role, members: confOf(...voters) } as unknown as RaftNode;
+  const raft = { id: 1, role, leaderId, members: confOf(...voters) } as unknown as RaftNode;
   const agreement = new Agreement({ replica, raft });
   const report = (from: number, hash: number) => agreement.compare(from, [{ index: 1024n, hash: BigInt(hash) }]);
   return { agreement, report, stopped };
@@ -22,6 +22,13 @@ test("a member stops when a majority has another state, and goes on when only on
   expect(stopped).toEqual([]);
   report(3, 8);
   expect(stopped).toEqual(["StateDiffers: the state after index 1024 differs from that of a majority"]);
+});
+
+test("a member that has not accepted a leader keeps its state, because it may be the only complete one", () => {
+  const { report, stopped } = memberOf([1, 2, 3], "follower", 0);
+  report(2, 8);
+  report(3, 8);
+  expect(stopped).toEqual([]);
 });
 
 test("a wrong leader stops no follower that agrees with the others", () => {

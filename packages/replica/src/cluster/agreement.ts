@@ -34,6 +34,8 @@ export class Agreement {
   /** Another member has reported its hashes. */
   compare(from: number, hashes: readonly StateHash[]): void {
     this.reported.set(from, new Map(hashes.map(({ index, hash }) => [index, hash])));
+    // A member whose state differs gives up its data. First a leader must show that it has all committed entries.
+    if (this.options.raft.leaderId === 0) return;
     for (const { index, hash } of this.hashes()) {
       const fault = this.faultAt(index, hash);
       if (fault !== undefined) return this.options.replica.stopNow(fault);

@@ -2,7 +2,6 @@ import type { RaftNode } from "@corvo/raft";
 import {
   type DiskFile,
   type HardState,
-  LogDamaged,
   type LogStore,
   openStorage,
   SimulatedDisk,
@@ -24,14 +23,14 @@ export interface Search {
 /** Bugs that a run can contain. Checks that do not find a bug prove nothing. */
 export const bugs = {
   "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|J1/ },
-  "copies without finished jobs": { seed: 1, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
-  "lost commands reported as failed": { seed: 25, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
-  "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
-  "reads without a majority": { seed: 1, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
+  "copies without finished jobs": { seed: 2, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
+  "lost commands reported as failed": { seed: 11, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
+  "commands sent again under another ID": { seed: 10, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
+  "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 6, kinds: ["damage"], finding: /has acknowledged entry/ },
-  "newest commit index written with old entries": { seed: 14, kinds: ["kill", "slowDisk"], finding: /were committed/ },
+  "newest commit index written with old entries": { seed: 1, kinds: ["kill", "slowDisk"], finding: /were committed/ },
   "learners promoted early": { seed: 5, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
-  "wall clock as log time": { seed: 25, kinds: ["clock"], finding: /log time is/ },
+  "wall clock as log time": { seed: 11, kinds: ["clock"], finding: /log time is/ },
 } satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */
 export type Bug = keyof typeof bugs | "votes before the sync";
@@ -43,14 +42,8 @@ export function diskOf(bug: Bug | undefined, random: () => number): SimulatedDis
 }
 
 /** With the bug, a damaged last record is removed like a torn one, and the member goes on under its ID. */
-export async function storageOf(bug: Bug | undefined, options: StorageOptions): Promise<Storage> {
-  try {
-    return await openStorage(options);
-  } catch (cause) {
-    if (bug !== "votes with a damaged end of the log" || !(cause instanceof LogDamaged)) throw cause;
-    await (await openStorage({ ...options, durable: false })).close();
-    return await openStorage(options);
-  }
+export function storageOf(bug: Bug | undefined, options: StorageOptions): Promise<Storage> {
+  return openStorage({ ...options, acceptLostEnd: bug === "votes with a damaged end of the log" });
 }
 
 /** With the bug, an append that waits for earlier ones takes the hard state of the moment when it is written. */

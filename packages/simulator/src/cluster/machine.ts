@@ -117,6 +117,7 @@ export class Machine {
       segmentBytes: 16 * 1024,
       archiveReserveBytes: 4 * 1024,
       monotonicMs: () => world.nowMs,
+      after: (delayMs, run) => clock.after(delayMs, run),
       inlineSyncMsMax: options.syncMsMax ? 0 : 1, // on a fast disk, small records are synced on the calling thread
       onFailure: end,
     });

@@ -44,7 +44,7 @@ async function termsWithTwoLeaders(seed: number, bug?: Bug): Promise<number[]> {
 }
 
 /** With this seed, the faults come at the moment at which an unsynced vote is lost. */
-const revealingSeed = 3;
+const revealingSeed = 8;
 
 test("a vote counts after a power cut", () =>
   forEachSeed([1, 2, revealingSeed], 0.1, async (seed) => expect(await termsWithTwoLeaders(seed)).toEqual([])));
