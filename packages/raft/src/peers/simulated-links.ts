@@ -10,6 +10,7 @@ export class SimulatedLinks {
   readonly #ends = new Set<End>();
   readonly #cut = new Set<string>();
   readonly #off = new Set<string>();
+  readonly #paused = new Set<string>();
   delayMsMax = 1;
 
   constructor(
@@ -41,6 +42,12 @@ export class SimulatedLinks {
     this.#cut.clear();
     for (const end of this.#ends) end.deliver();
   }
+  /** Bytes from and to a paused host wait until it continues, even if `heal` is called. */
+  setPaused(host: string, isPaused: boolean): void {
+    if (isPaused) this.#paused.add(host);
+    else this.#paused.delete(host);
+    for (const end of this.#ends) end.deliver();
+  }
   /** All connections between two hosts break, and both sides learn it. */
   reset(a: string, b: string): void {
     for (const end of [...this.#ends]) if (end.host === a && end.other.host === b) this.#break(end);
@@ -65,7 +72,8 @@ export class SimulatedLinks {
   }
   isBlocked(from: string, to: string): boolean {
     const cuts = [`${from}>${to}`, `${from}>*`, `*>${to}`];
-    return this.#off.has(from) || this.#off.has(to) || cuts.some((cut) => this.#cut.has(cut));
+    const isSilent = (host: string) => this.#off.has(host) || this.#paused.has(host);
+    return isSilent(from) || isSilent(to) || cuts.some((cut) => this.#cut.has(cut));
   }
 
   delayMs(): number {

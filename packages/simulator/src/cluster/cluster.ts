@@ -147,7 +147,8 @@ export class Cluster {
     const taken = await Promise.race([receiver.opened.takeSnapshot(ask).catch(() => false), receiver.over]);
     if (taken) this.copies++;
     if (to.process === receiver) {
-      await to.stop();
+      // On a full disk, the process ends with an error.
+      await to.stop().catch(() => to.end("kill"));
       await to.start();
     }
     if (from.process === sender) sender.opened.raft.reportSnapshot(wanted.to, taken === true);

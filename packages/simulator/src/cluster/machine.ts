@@ -50,6 +50,8 @@ export class Machine {
   levels: Levels;
   /** Why the others last rejected it as too old. */
   tooOld: string | undefined;
+  /** The timers that became due during a pause. Undefined: it is not paused. */
+  private overdue: (() => void)[] | undefined;
   private isStarting = false;
   private isStopping = false;
   private log: LogStore | undefined;
@@ -79,6 +81,9 @@ export class Machine {
   /** True: no process runs on it, starts or stops. */
   get isOff(): boolean {
     return this.process === undefined && !this.isStarting && !this.isStopping;
+  }
+  get isPaused(): boolean {
+    return this.overdue !== undefined;
   }
   get engine() {
     return this.process?.opened.replica.engine;
@@ -251,6 +256,14 @@ export class Machine {
     this.endProcess();
   }
 
+  /** As with SIGSTOP, a paused process runs no timers, and what others send to it waits in the network. */
+  setPaused(isPaused: boolean): void {
+    const { overdue = [] } = this;
+    this.overdue = isPaused ? overdue : undefined;
+    this.cluster.links.setPaused(this.name, isPaused);
+    if (!isPaused) for (const run of overdue) this.cluster.world.plan(0, run);
+  }
+
   private wallMs(): number {
     return this.cluster.world.clock.nowMs() + this.wallOffsetMs;
   }
@@ -258,7 +271,18 @@ export class Machine {
   /** Nothing of a process runs after its end. */
   private clockOf(alive: () => boolean): Clock {
     const { world } = this.cluster;
-    const after = (delayMs: number, run: () => void) => world.plan(delayMs, () => alive() && run());
+    const after = (delayMs: number, run: () => void) => {
+      let isCancelled = false;
+      const fire = (): void => {
+        if (this.overdue !== undefined) this.overdue.push(fire);
+        else if (alive() && !isCancelled) run();
+      };
+      const cancel = world.plan(delayMs, fire);
+      return () => {
+        isCancelled = true;
+        cancel();
+      };
+    };
     return {
       nowMs: () => this.wallMs(),
       monotonicMs: () => world.nowMs,

@@ -1,0 +1,399 @@
+// Injects two or three faults at once into a cluster of three nodes, and judges the outcome. The simulator and real
+// processes run the same rounds, each through its own `Testbed`.
+//
+// The rule is that while an intact copy of an acknowledged job exists, the cluster either keeps the job or stops and says
+// why. A stop is accepted only if the faults justify it:
+//
+// - Two nodes have damaged files, so that no majority is left. The third node must still have its jobs.
+// - A node has lost data in a way that it cannot detect. A node that holds that data must then report that it has
+//   diverged, and every job must still be on some node's disk.
+import { type Disk, directoryOf, readWholeFile } from "@corvo/storage";
+
+/** What a node reports. A `damaged` node waits for the data of the others. */
+export type Condition = "damaged" | "diverged" | "other";
+
+/** The acknowledged jobs, as a map from their IDs to their payloads. */
+export type Jobs = ReadonlyMap<string, string>;
+
+/** A cluster with the nodes 0, 1 and 2. Like a service manager, it starts a node again that exits on a full disk. */
+export interface Testbed {
+  /** The kinds of faults that it cannot inject. */
+  readonly unavailable: readonly Fault["kind"][];
+  /** The time after which a node has saved its sync mark and its commit index. */
+  readonly quietMs: number;
+  nowMs(): number;
+  wait(ms: number): Promise<void>;
+  leader(): Promise<number | undefined>;
+  /** Returns the ID of the new job, or undefined if the cluster does not acknowledge it within a few seconds. */
+  addJob(payload: string): Promise<string | undefined>;
+  /** Tries to complete one job, so that the archive has data too. */
+  completeJob(): Promise<void>;
+
+  stop(node: number, how: "kill" | "power"): Promise<void>;
+  start(node: number): Promise<void>;
+  setPaused(node: number, isPaused: boolean): void;
+  setIsolated(node: number, isIsolated: boolean): void;
+  setDiskFull(node: number, isFull: boolean): void;
+  /** Begins to add a fourth node, or to remove it again. It keeps trying in the background. */
+  setFourthNode(isWanted: boolean): void;
+  /** Returns the data directory of a node, and the paths of all files in it. */
+  files(node: number): { disk: Disk; paths: string[] };
+
+  /** Throws if a node has ended without a reason that the faults explain. */
+  conditions(): Promise<Condition[]>;
+  /** Whether exactly the three nodes vote, and all of them have caught up. */
+  isHealthy(): Promise<boolean>;
+  /** Returns the jobs that the running cluster does not have. */
+  missingInCluster(jobs: Jobs): Promise<Jobs>;
+  /** Returns the jobs that cannot be recovered from the disk of this node. The cluster is not used afterwards. */
+  missingOnDisk(node: number, jobs: Jobs): Promise<Jobs>;
+}
+
+const damages = ["truncated", "zeroed", "flipped", "deleted"] as const;
+type Damage = (typeof damages)[number];
+
+export type Fault = { node: number } & (
+  | { kind: "lagging" | "restart" | "pause" | "partition" | "fullDisk" | "membership" }
+  // The two kinds of loss that the node itself cannot detect.
+  | { kind: "rollback" | "freshLoss" }
+  | { kind: "damage"; how: Damage; file: "end of the log" | "any" }
+);
+
+export interface Plan {
+  /** The faults in the order in which they begin. All of them begin before the first one ends. */
+  faults: Fault[];
+  /** The order in which they end, as positions in `faults`. */
+  endOrder: number[];
+}
+
+export type Outcome = "healed" | "no majority" | "diverged";
+
+const nodes = [0, 1, 2];
+/** A pause between the ends of two faults that is long enough for an election. */
+const electionMs = 4000;
+const segmentHeaderBytes = 4096;
+
+const isUndetectable = ({ kind }: Fault): boolean => kind === "rollback" || kind === "freshLoss";
+
+const pick = <T>(random: () => number, choices: readonly T[]): T => choices[Math.floor(random() * choices.length)];
+
+function shuffled<T>(random: () => number, items: readonly T[]): T[] {
+  return items
+    .map((item) => ({ item, rank: random() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item);
+}
+
+/** The most dangerous plan: while node 2 lags, node 1 loses data, and node 0 with the only intact copy returns last. */
+export function lastCopyReturnsLast(loss: Fault): Plan {
+  return { faults: [{ kind: "lagging", node: 2 }, loss, { kind: "restart", node: 0 }], endOrder: [0, 1, 2] };
+}
+
+/** Draws two or three faults. A third of the plans have the shape of `lastCopyReturnsLast`. */
+export function randomPlan(random: () => number, unavailable: Testbed["unavailable"]): Plan {
+  const kindFrom = (...kinds: Fault["kind"][]) =>
+    pick(
+      random,
+      kinds.filter((kind) => !unavailable.includes(kind)),
+    );
+  const faultOf = (kind: Fault["kind"], node: number): Fault =>
+    kind === "damage"
+      ? { kind, node, how: pick(random, damages), file: pick(random, ["end of the log", "any"] as const) }
+      : { kind, node };
+  const losses = ["damage", "damage", "damage", "damage", "rollback", "freshLoss"] as const;
+  for (;;) {
+    const victims = shuffled(random, nodes);
+    let plan: Plan;
+    if (random() < 1 / 3) {
+      const kinds = [
+        kindFrom("lagging", "pause", "partition"),
+        kindFrom(...losses),
+        kindFrom("restart", "pause", "partition"),
+      ];
+      plan = {
+        faults: kinds.map((kind, at) => faultOf(kind, victims[at])),
+        endOrder: [...shuffled(random, [0, 1]), 2],
+      };
+    } else {
+      const faults = victims.slice(0, pick(random, [2, 3])).map((victim) => {
+        const others = ["lagging", "restart", "pause", "partition", "fullDisk", "membership"] as const;
+        const kind = random() < 1 / 3 ? kindFrom(...losses) : kindFrom(...others);
+        // These two can also strike a node that has another fault.
+        return faultOf(kind, kind === "partition" || kind === "fullDisk" ? pick(random, nodes) : victim);
+      });
+      plan = { faults, endOrder: shuffled(random, [...faults.keys()]) };
+    }
+    if (isMeaningful(plan.faults)) return plan;
+  }
+}
+
+function isMeaningful(faults: readonly Fault[]): boolean {
+  const count = (...kinds: Fault["kind"][]) => faults.filter(({ kind }) => kinds.includes(kind)).length;
+  if ((["partition", "fullDisk", "membership"] as const).some((kind) => count(kind) > 1)) return false;
+  if (count("damage") > 2) return false;
+  const loss = faults.find(isUndetectable);
+  if (loss === undefined) return true;
+  // After a second loss, no intact copy may be left. An old copy also cannot be written to a full disk.
+  const isOnFullDisk = faults.some(({ kind, node }) => kind === "fullDisk" && node === loss.node);
+  return count("damage", "rollback", "freshLoss", "membership") === 1 && !isOnFullDisk;
+}
+
+/** Runs one plan after another on the same cluster, for as long as it heals. */
+export class CombinedFaults {
+  readonly jobs = new Map<string, string>();
+  /** What has been done to the cluster. */
+  readonly story: string[] = [];
+  private sent = 0;
+
+  constructor(
+    private readonly testbed: Testbed,
+    private readonly random: () => number,
+    /** The time that the cluster gets to heal, or to say why it has stopped. */
+    private readonly settleMsMax = 90_000,
+  ) {}
+
+  /** Throws if the cluster breaks the rule. After any outcome but `healed`, the cluster cannot be used any more. */
+  async run(plan: Plan): Promise<Outcome> {
+    try {
+      await this.addJobs(3);
+      await this.until(() => this.testbed.isHealthy());
+      await this.testbed.wait(this.testbed.quietMs);
+      const onAllNodes = new Map(this.jobs);
+      await this.inject(plan);
+      const outcome = await this.judge(plan, onAllNodes);
+      this.story.push(`=> ${outcome}`);
+      return outcome;
+    } catch (cause) {
+      throw new Error(`${(cause as Error).message}\n${this.story.slice(-30).join("\n")}`, { cause });
+    }
+  }
+
+  private async inject({ faults, endOrder }: Plan): Promise<void> {
+    const { testbed, random } = this;
+    const rolledBack = faults.find(({ kind }) => kind === "rollback");
+    const oldCopy = rolledBack && (await this.copyOf(rolledBack.node));
+    const ends: (() => unknown)[] = [];
+    for (const fault of faults) {
+      // A node that crashes right after a commit does not know of that commit, and cannot report its loss.
+      if (faults.some(isUndetectable)) await testbed.wait(testbed.quietMs);
+      const role = (await testbed.leader()) === fault.node ? " (the leader)" : "";
+      this.story.push(fault.kind === "membership" ? "a node joins" : `${fault.kind} of node ${fault.node}${role}`);
+      ends.push(await this.begin(fault, oldCopy));
+      await this.addJobs(pick(random, [3, 10, 30]));
+    }
+    for (const at of endOrder) {
+      const isLast = at === endOrder.at(-1);
+      await testbed.wait(pick(random, isLast ? [electionMs, electionMs, 300] : [0, 300, electionMs]));
+      if (isLast) await this.addJobs(3);
+      this.story.push(`end of ${faults[at].kind}, with ${this.jobs.size} jobs acknowledged`);
+      await ends[at]();
+    }
+  }
+
+  /** Begins a fault, and returns the function that ends it. */
+  private async begin(fault: Fault, oldCopy: Map<string, Uint8Array> | undefined): Promise<() => unknown> {
+    const { testbed } = this;
+    const { node } = fault;
+    const toggle = (set: (isOn: boolean) => void) => {
+      set(true);
+      return () => set(false);
+    };
+    switch (fault.kind) {
+      case "pause":
+        return toggle((isOn) => testbed.setPaused(node, isOn));
+      case "partition":
+        return toggle((isOn) => testbed.setIsolated(node, isOn));
+      case "fullDisk":
+        return toggle((isOn) => testbed.setDiskFull(node, isOn));
+      case "membership":
+        return toggle((isOn) => testbed.setFourthNode(isOn));
+      case "lagging":
+        await testbed.stop(node, "kill");
+        break;
+      case "restart":
+        await testbed.stop(node, "power");
+        break;
+      case "damage":
+        await this.damage(fault);
+        break;
+      case "rollback":
+        await testbed.stop(node, "kill");
+        await this.restore(node, oldCopy as Map<string, Uint8Array>);
+        break;
+      case "freshLoss":
+        await this.loseFreshRecords(node);
+    }
+    return () => testbed.start(node);
+  }
+
+  /** Damages bytes that were written at least `quietMs` before the node was killed, which it must therefore notice. */
+  private async damage({ node, how, file }: Extract<Fault, { kind: "damage" }>): Promise<void> {
+    const { testbed, random } = this;
+    const used = await this.usedBytes(node);
+    await testbed.wait(testbed.quietMs);
+    await testbed.stop(node, "kill");
+    const { disk, paths } = testbed.files(node);
+    const candidates = paths.filter((path) => (used.get(path) ?? 0) > 0).sort();
+    const kindOf = (path: string) => path.replaceAll(/\d+/g, "0");
+    const kind = pick(random, [...new Set(candidates.map(kindOf))]);
+    const ofKind = candidates.filter((one) => kindOf(one) === kind);
+    const lastSegment = candidates.findLast((one) => isLogSegment(one) && (used.get(one) ?? 0) > segmentHeaderBytes);
+    const isEnd = file === "end of the log" && lastSegment !== undefined;
+    const path = isEnd ? lastSegment : pick(random, ofKind);
+    const end = used.get(path) as number;
+    // At the end of the log, the damage begins within the last few records.
+    const from = isEnd ? Math.max(segmentHeaderBytes, end - 2000) : 0;
+    const offset = from + Math.floor(random() * (end - from));
+    this.story.push(`  ${path} (${end} bytes used) is ${how}${how === "deleted" ? "" : ` at ${offset}`}`);
+    if (how === "deleted") return await disk.remove(path).then(() => disk.syncDirectory(directoryOf(path)));
+    if (how === "zeroed") return await zeroFrom(disk, path, offset);
+    const opened = await disk.open(path, "write");
+    if (how === "truncated") await opened.truncate(offset);
+    else await opened.write([(await opened.read(offset, 1)).map((byte) => byte ^ 16)], offset);
+    await opened.sync();
+    await opened.close();
+  }
+
+  /** Kills a node right after it has logged some jobs, and zeroes them, usually before its sync mark has covered them. */
+  private async loseFreshRecords(node: number): Promise<void> {
+    const used = await this.usedBytes(node);
+    const added = await this.addJobs(3);
+    await this.testbed.stop(node, "kill");
+    // With fewer jobs, the other nodes may not know yet that any of them is committed.
+    if (added < 3) return;
+    const { disk, paths } = this.testbed.files(node);
+    for (const path of paths.filter(isLogSegment)) await zeroFrom(disk, path, used.get(path) ?? segmentHeaderBytes);
+  }
+
+  /** Reads all files of a running node, as a snapshot of its virtual machine would. */
+  private async copyOf(node: number): Promise<Map<string, Uint8Array>> {
+    this.testbed.setPaused(node, true);
+    await this.testbed.wait(50);
+    const copy = await this.readFiles(node);
+    this.testbed.setPaused(node, false);
+    return copy;
+  }
+
+  private async restore(node: number, copy: ReadonlyMap<string, Uint8Array>): Promise<void> {
+    const { disk, paths } = this.testbed.files(node);
+    for (const path of paths) await disk.remove(path);
+    for (const [path, bytes] of copy) {
+      await disk.makeDirectory(directoryOf(path));
+      const file = await disk.open(path, "create");
+      await file.write([bytes], 0);
+      await file.sync();
+      await file.close();
+    }
+    for (const directory of new Set([...copy.keys()].map(directoryOf))) await disk.syncDirectory(directory);
+  }
+
+  private async readFiles(node: number): Promise<Map<string, Uint8Array>> {
+    const { disk, paths } = this.testbed.files(node);
+    const files = new Map<string, Uint8Array>();
+    for (const path of paths) {
+      const bytes = await readWholeFile(disk, path);
+      if (bytes !== undefined) files.set(path, bytes);
+    }
+    return files;
+  }
+
+  /** Returns the size of each file without the zeros at its end. */
+  private async usedBytes(node: number): Promise<Map<string, number>> {
+    const files = [...(await this.readFiles(node))];
+    return new Map(files.map(([path, bytes]) => [path, bytes.findLastIndex((byte) => byte !== 0) + 1]));
+  }
+
+  /** Adds jobs one after another until one is not acknowledged. Returns how many were. */
+  private async addJobs(count: number): Promise<number> {
+    for (let added = 0; added < count; added++) {
+      if (added % 4 === 3) await this.testbed.completeJob();
+      const payload = `job ${++this.sent}.`;
+      const id = await this.testbed.addJob(payload);
+      if (id === undefined) return added;
+      this.jobs.set(id, payload);
+    }
+    return count;
+  }
+
+  private async judge({ faults }: Plan, onAllNodes: Jobs): Promise<Outcome> {
+    const { testbed } = this;
+    let conditions: Condition[] = [];
+    const having = (condition: Condition) => nodes.filter((node) => conditions[node] === condition);
+    const hasSettled = await this.until(async () => {
+      conditions = await testbed.conditions();
+      return having("diverged").length > 0 || having("damaged").length > 1 || (await testbed.isHealthy());
+    });
+    const harmed = faults.flatMap((fault) => (fault.kind === "damage" || isUndetectable(fault) ? fault.node : []));
+    for (const node of having("damaged"))
+      if (!harmed.includes(node)) throw new Error(`Node ${node} reports damage, but its files were not touched.`);
+
+    if (having("diverged").length > 0) {
+      if (!faults.some(isUndetectable)) throw new Error("A node has diverged, so detectable damage went unnoticed.");
+      let missing: Jobs = this.jobs;
+      for (const node of new Set([...having("diverged"), ...nodes]))
+        if (missing.size > 0 && conditions[node] !== "damaged") missing = await testbed.missingOnDisk(node, missing);
+      assertNoneMissing(missing, "on no node's disk");
+      return "diverged";
+    }
+    if (having("damaged").length > 1) {
+      const [intact] = having("other");
+      assertNoneMissing(await testbed.missingOnDisk(intact, onAllNodes), "not on the disk of the intact node");
+      return "no majority";
+    }
+    if ((await testbed.leader()) !== undefined)
+      assertNoneMissing(await testbed.missingInCluster(this.jobs), "lost silently");
+    if (!hasSettled)
+      throw new Error(`The cluster has neither healed nor said why not. Its nodes report: ${conditions}.`);
+    if ((await this.addJobs(1)) + (await this.addJobs(1)) === 0) throw new Error("The cluster does not accept jobs.");
+    return "healed";
+  }
+
+  private async until(holds: () => Promise<boolean>): Promise<boolean> {
+    const { testbed } = this;
+    for (const endMs = testbed.nowMs() + this.settleMsMax; testbed.nowMs() < endMs; await testbed.wait(300))
+      if (await holds()) return true;
+    return false;
+  }
+}
+
+function assertNoneMissing(missing: Jobs, where: string): void {
+  if (missing.size > 0)
+    throw new Error(`${missing.size} acknowledged jobs are ${where}: ${[...missing.values()].join(" ")}`);
+}
+
+const isLogSegment = (path: string): boolean => /(^|\/)log\/\d+\.seg$/.test(path);
+
+async function zeroFrom(disk: Disk, path: string, offset: number): Promise<void> {
+  const file = await disk.open(path, "write");
+  const length = (await file.size()) - offset;
+  if (length > 0) await file.write([new Uint8Array(length)], offset);
+  await file.sync();
+  await file.close();
+}
+
+/** Counts what a proof has done. */
+export class Tally {
+  readonly outcomes: Record<Outcome, number> = { healed: 0, "no majority": 0, diverged: 0 };
+  readonly kinds = new Map<Fault["kind"], number>();
+  jobs = 0;
+
+  /** Runs up to `rounds` random plans on a new cluster. */
+  async runRandomPlans(testbed: Testbed, random: () => number, rounds: number): Promise<void> {
+    const run = new CombinedFaults(testbed, random);
+    for (let outcome: Outcome = "healed", left = rounds; outcome === "healed" && left > 0; left--) {
+      const plan = randomPlan(random, testbed.unavailable);
+      outcome = await run.run(plan);
+      this.outcomes[outcome]++;
+      for (const { kind } of plan.faults) this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1);
+    }
+    this.jobs += run.jobs.size;
+  }
+
+  toString(): string {
+    const list = (counts: Iterable<[string, number]>) =>
+      [...counts].map(([name, count]) => `${name} ${count}`).join(", ");
+    const combinations = Object.values(this.outcomes).reduce((sum, count) => sum + count);
+    const outcomes = list(Object.entries(this.outcomes));
+    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs. Faults: ${list(this.kinds)}.`;
+  }
+}

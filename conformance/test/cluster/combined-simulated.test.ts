@@ -1,0 +1,87 @@
+// Two or three faults at once on simulated clusters. `combined-faults.ts` has the faults and the rule that must hold.
+import { readFileSync } from "node:fs";
+import { coreUrl } from "@corvo/raft";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { DivergenceCheck } from "../../../packages/raft/src/divergence.js";
+import type { Bug } from "../../../packages/simulator/src/cluster/bugs.js";
+import { Cluster } from "../../../packages/simulator/src/cluster/cluster.js";
+import { proving, scaled } from "../../../tools/scale.js";
+import { expectPlantedBugFound, forEachSeed } from "../../../tools/seeded.js";
+import { generator } from "../kill/random.js";
+import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally, type Testbed } from "./combined-faults.js";
+import { SimulatedTestbed } from "./simulated-testbed.js";
+
+const roundsPerCluster = scaled(2, 5);
+
+let core: WebAssembly.Module;
+beforeAll(async () => {
+  core = await WebAssembly.compile(readFileSync(coreUrl));
+});
+
+async function simulate<T>(
+  seed: number,
+  work: (testbed: Testbed, random: () => number) => Promise<T>,
+  bug?: Bug,
+): Promise<T> {
+  const cluster = new Cluster({
+    seed,
+    core,
+    bug,
+    founders: 3,
+    syncMsMax: [0, 4, 40][seed % 3],
+    damagesSnapshots: true,
+  });
+  await cluster.form(3);
+  return await cluster.world.await(work(new SimulatedTestbed(cluster), generator(seed)));
+}
+
+const runWithLoss = (loss: Fault, seed: number, { bug, settleMsMax }: { bug?: Bug; settleMsMax?: number } = {}) =>
+  simulate(
+    seed,
+    (testbed, random) => new CombinedFaults(testbed, random, settleMsMax).run(lastCopyReturnsLast(loss)),
+    bug,
+  );
+
+const failsWith = (run: Promise<unknown>, finding: RegExp): Promise<boolean> =>
+  run.then(
+    () => false,
+    ({ message }: Error) => finding.test(message),
+  );
+
+const zeroedLog: Fault = { kind: "damage", node: 1, how: "zeroed", file: "end of the log" };
+const rollback: Fault = { kind: "rollback", node: 1 };
+/** With this seed, the two other nodes have elected a leader, if they can, before the last intact copy returns. */
+const revealingSeed = 3;
+
+test("a node whose log ends in zeros waits for the node with the last intact copy", async () => {
+  expect(await runWithLoss(zeroedLog, revealingSeed)).toBe("healed");
+});
+
+test.each([rollback, { kind: "freshLoss", node: 1 } as const])(
+  "after a loss that cannot be detected, the intact node stops and keeps its jobs: $kind",
+  async (loss) => expect(await runWithLoss(loss, revealingSeed)).toBe("diverged"),
+);
+
+test("found: a node that votes although its log has lost its end", () =>
+  expectPlantedBugFound(revealingSeed, (seed) =>
+    failsWith(
+      runWithLoss(zeroedLog, seed, { bug: "votes with a damaged end of the log" }),
+      /detectable damage went unnoticed/,
+    ),
+  ));
+
+test("found: a node that follows a leader which lacks its committed entries", () => {
+  const planted = vi.spyOn(DivergenceCheck.prototype, "accepts").mockReturnValue(true);
+  onTestFinished(() => planted.mockRestore());
+  return expectPlantedBugFound(revealingSeed, (seed) =>
+    failsWith(runWithLoss(rollback, seed, { settleMsMax: 3000 }), /jobs are lost silently/),
+  );
+});
+
+test("under two or three faults at once, a cluster keeps its jobs, or stops and says why", async () => {
+  const tally = new Tally();
+  await forEachSeed([1, 2, 3], 1, (seed) =>
+    simulate(seed, (testbed, random) => tally.runRandomPlans(testbed, random, roundsPerCluster)),
+  );
+  if (proving) console.log(`In the simulator: ${tally}`);
+});
