@@ -19,6 +19,10 @@ const parts = {
     about: "a real server fills its disk 20 times with different loads, restarts and recovers (needs root on Linux)",
     files: /\/disk-filling\./,
   },
+  combined: {
+    about: "two or three faults at once on three real nodes",
+    files: /^conformance\/test\/cluster\/combined\./,
+  },
   "combined-sim": {
     about: "two or three faults at once on simulated clusters",
     files: /^conformance\/test\/cluster\/combined-simulated\./,

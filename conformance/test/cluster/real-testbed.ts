@@ -1,0 +1,254 @@
+// Combined faults on real server processes. As root on Linux, each node has a network and a disk of its own. Otherwise
+// partitions and full disks are left out, and a power cut is a `kill -9`.
+import { cpSync, readdirSync, rmSync } from "node:fs";
+import { join, relative } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { nodeDisk } from "@corvo/storage";
+import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
+import { recoverCluster } from "../../../server/src/cluster/recover.js";
+import { cleanUps } from "../../../server/test/clean-up.js";
+import { serve, temporaryDirectory } from "../../../server/test/harness.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import type { Condition, Fault, Jobs, Testbed } from "./combined-faults.js";
+import { dataDirOf } from "./faults.js";
+import { type ClusterNode, documented, nodesOf, nodesOnMachines, type Status, voting } from "./nodes.js";
+
+/** With small files, the log often starts new segments and snapshots. */
+const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
+const fourthCommand =
+  "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-4 --bind :8083 --raft-bind :9003 --data-dir data/node-4";
+const callMsMax = 4000;
+
+/** Returns undefined if the node does not respond in time. */
+async function call(url: string, method: string, path: string, body?: object) {
+  try {
+    const signal = AbortSignal.timeout(callMsMax);
+    const response = await fetch(`${url}${path}`, { method, body: body && JSON.stringify(body), signal });
+    return { status: response.status, text: await response.text() };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the jobs that the server at `url` does not have. It retries while that server cannot tell. */
+async function missingAt(url: string, jobs: Jobs): Promise<Jobs> {
+  const missing = new Map<string, string>();
+  for (const [id, payload] of jobs) {
+    let response = await call(url, "GET", `/api/v1/jobs/${id}`);
+    for (let tries = 0; response?.status !== 200 && response?.status !== 404; tries++) {
+      if (tries === 100) throw new Error(`The job ${id} cannot be read: ${response?.text}`);
+      await sleep(300);
+      response = await call(url, "GET", `/api/v1/jobs/${id}`);
+    }
+    if (!response.text.includes(payload)) missing.set(id, payload);
+  }
+  return missing;
+}
+
+/** A node whose data are damaged three times within an hour waits for an operator, which these tests must avoid. */
+async function forgetRepairs(dir: string): Promise<void> {
+  const file = await readClusterFile(dir);
+  if (file?.rejoinedMs?.length) await writeClusterFile(dir, { ...file, rejoinedMs: [] });
+}
+
+export class RealTestbed implements Testbed {
+  /** It is generous, because a busy machine delays the timers and the syncs of a node. */
+  readonly quietMs = 1500;
+  private readonly held = new Set<ClusterNode>();
+  private readonly paused = new Set<ClusterNode>();
+  private isolated: ClusterNode | undefined;
+  private fourthState: "absent" | "wanted" | "leaving" = "absent";
+  private failure: unknown;
+  private isOver = false;
+
+  private constructor(
+    private readonly nodes: readonly ClusterNode[],
+    private readonly fourth: ClusterNode,
+    readonly unavailable: readonly Fault["kind"][],
+  ) {
+    cleanUps.push(() => {
+      this.isOver = true;
+    });
+  }
+
+  static async start(hasMachines: boolean): Promise<RealTestbed> {
+    const commands = [...documented, fourthCommand].map((command) => `${command} ${small}`);
+    const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
+    const nodes = all.slice(0, 3);
+    await nodes[0].start();
+    await Promise.all(nodes.slice(1).map((node) => node.start()));
+    await voting(nodes);
+    return new RealTestbed(nodes, all[3], hasMachines ? [] : ["partition", "fullDisk"]);
+  }
+
+  /** The last lines of each node's log. */
+  get logs(): string {
+    return this.nodes.map(({ process }, node) => `--- node ${node}\n${process.lines.slice(-12).join("\n")}`).join("\n");
+  }
+
+  nowMs(): number {
+    return performance.now();
+  }
+
+  wait(ms: number): Promise<void> {
+    return sleep(ms);
+  }
+
+  async leader(): Promise<number | undefined> {
+    const node = (await this.statuses()).findIndex((status) => status?.state === "Leader");
+    return node < 0 ? undefined : node;
+  }
+
+  async addJob(payload: string): Promise<string | undefined> {
+    return (await this.post("enqueue", { queue: "mail", payload: payload.padEnd(200) }))?.job_id;
+  }
+
+  async completeJob(): Promise<void> {
+    const job = await this.post("fetch", { queues: ["mail"], worker_id: "worker", timeout: 3 });
+    if (job !== undefined) await this.post(`ack/${job.job_id}`, {});
+  }
+
+  async stop(number: number, how: "kill" | "power"): Promise<void> {
+    const node = this.nodes[number];
+    this.held.add(node);
+    await node.kill();
+    if (how === "power") node.machine?.disk.cutPower();
+    // On a full disk this fails, and is done at the next stop.
+    await forgetRepairs(dataDirOf(node)).catch(() => {});
+  }
+
+  async start(number: number): Promise<void> {
+    const node = this.nodes[number];
+    this.held.delete(node);
+    this.launch(node);
+  }
+
+  setPaused(number: number, isPaused: boolean): void {
+    const node = this.nodes[number];
+    this.paused[isPaused ? "add" : "delete"](node);
+    node.process.child.kill(isPaused ? "SIGSTOP" : "SIGCONT");
+  }
+
+  setIsolated(number: number, isIsolated: boolean): void {
+    const node = this.nodes[number];
+    this.isolated = isIsolated ? node : undefined;
+    for (const other of [...this.nodes, this.fourth]) {
+      if (!isIsolated) other.machine?.heal();
+      else if (other !== node) {
+        node.machine?.losePackets(other.machine!);
+        other.machine?.losePackets(node.machine!);
+      }
+    }
+  }
+
+  setDiskFull(node: number, isFull: boolean): void {
+    this.nodes[node].machine?.disk[isFull ? "fill" : "free"]();
+  }
+
+  setFourthNode(isWanted: boolean): void {
+    this.fourthState = isWanted ? "wanted" : "leaving";
+    if (!isWanted) return;
+    this.addAndRemoveFourthNode().catch((cause) => {
+      this.failure ??= cause;
+    });
+  }
+
+  files(node: number) {
+    const dir = dataDirOf(this.nodes[node]);
+    const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    return { disk: nodeDisk(dir), paths: files.map(({ parentPath, name }) => relative(dir, join(parentPath, name))) };
+  }
+
+  async conditions(): Promise<Condition[]> {
+    if (this.failure !== undefined) throw this.failure;
+    for (const [number, node] of this.nodes.entries()) {
+      if (!node.process.gone || this.held.has(node)) continue;
+      const lines = node.process.lines.slice(-5).join("\n");
+      if (!/DiskFull|ENOSPC|no space/i.test(lines)) throw new Error(`Node ${number} has ended by itself.`);
+      this.launch(node);
+    }
+    return await Promise.all(
+      this.nodes.map(async ({ url }) => {
+        const readiness = await call(url, "GET", "/readyz");
+        if (readiness?.text.includes("the data of this node are damaged")) return "damaged";
+        if (readiness?.status !== 503) return "other";
+        return (await call(url, "GET", "/api/v1/metrics"))?.text.includes("corvo_cluster_diverged 1")
+          ? "diverged"
+          : "other";
+      }),
+    );
+  }
+
+  async isHealthy(): Promise<boolean> {
+    const all = await this.statuses();
+    const leader = all.find((status) => status?.state === "Leader");
+    return (
+      this.fourthState === "absent" &&
+      leader?.nodes.length === 3 &&
+      leader.nodes.every(({ voter, reachable }) => voter && reachable) &&
+      all.every((status) => status?.status === "healthy" && status.applied_index === leader.applied_index) &&
+      all.every((status) => status?.state_hash === leader.state_hash)
+    );
+  }
+
+  async missingInCluster(jobs: Jobs): Promise<Jobs> {
+    return await missingAt(this.nodes[(await this.leader()) ?? 0].url, jobs);
+  }
+
+  /** Does what the documentation tells an operator to do. */
+  async missingOnDisk(node: number, jobs: Jobs): Promise<Jobs> {
+    await this.stop(node, "kill");
+    const copy = temporaryDirectory();
+    cpSync(dataDirOf(this.nodes[node]), copy, { recursive: true });
+    await recoverCluster(copy);
+    const server = await serve(withoutSearch, copy);
+    return await missingAt(server.url, jobs).finally(server.stop);
+  }
+
+  /** Starts a node without waiting for it. `conditions` notices if it exits. */
+  private launch(node: ClusterNode): void {
+    node.start().catch(() => {});
+  }
+
+  private statuses(): Promise<(Status | undefined)[]> {
+    return Promise.all(
+      this.nodes.map(async (node) => {
+        const response = this.paused.has(node) ? undefined : await call(node.url, "GET", "/api/v1/cluster/status");
+        return response?.status === 200 ? JSON.parse(response.text) : undefined;
+      }),
+    );
+  }
+
+  /** The nodes that a client would choose, because they run and can reach the others. */
+  private get usable(): ClusterNode[] {
+    return this.nodes.filter((node) => !node.process.gone && !this.paused.has(node) && node !== this.isolated);
+  }
+
+  /** Sends a request to one node after another, until one of them executes it or the time is up. */
+  private async post(path: string, body: object): Promise<{ job_id: string } | undefined> {
+    for (const endMs = this.nowMs() + callMsMax; this.nowMs() < endMs; await sleep(100))
+      for (const { url } of this.usable) {
+        const response = await call(url, "POST", `/api/v1/${path}`, body);
+        if (response !== undefined && response.status < 300)
+          return response.text === "" ? undefined : JSON.parse(response.text);
+        if (this.nowMs() > endMs) break;
+      }
+    return undefined;
+  }
+
+  private async addAndRemoveFourthNode(): Promise<void> {
+    const { fourth } = this;
+    rmSync(dataDirOf(fourth), { recursive: true, force: true });
+    this.launch(fourth);
+    await fourth.process.line(/joined the cluster/);
+    for (; !this.isOver; await sleep(500)) {
+      if (this.fourthState === "wanted") continue;
+      for (const { url } of this.usable) await call(url, "DELETE", "/api/v1/cluster/nodes/node-4");
+      const isRemoved = (status: Status | undefined) => status?.nodes.every(({ id }) => id !== "node-4");
+      const all = await this.statuses();
+      if (all.some((status) => status?.state === "Leader") && all.every(isRemoved)) break;
+    }
+    await fourth.kill();
+    this.fourthState = "absent";
+  }
+}
