@@ -7,13 +7,18 @@ import { ensureBuilt, main, root, run, step, whole } from "./lib.mjs";
 
 /**
  * Each test file belongs to the first part whose pattern matches its path, so the last part gets all the others.
- * `script` is a check outside vitest that runs after the part's files.
+ * `script` is a check outside vitest that runs after the part's files. `secondsMin` is a lower bound for `--seconds`.
  */
 const parts = {
   faults: {
     about:
       "three real nodes with one shard and then with four, whose processes, networks, disks, clocks and power fail",
     files: /^conformance\/test\/cluster\/faults\./,
+  },
+  soak: {
+    about: "at least 30 minutes of steady load on three real nodes, whose memory and disk use must reach a plateau",
+    files: /\/soak\./,
+    secondsMin: 1800,
   },
   space: {
     about: "a real server fills its disk 20 times with different loads, restarts and recovers (needs root on Linux)",
@@ -126,10 +131,10 @@ main(
     process.stderr.write(`To repeat this run: ${again}\n`);
     const testFiles = listTestFiles();
     for (const name of chosen.length > 0 ? chosen : names) {
-      const { about, script } = parts[name];
+      const { about, script, secondsMin = 0 } = parts[name];
       const files = testFiles.filter((file) => findPart(file) === name);
       if (files.length === 0) throw new Error(`no test file belongs to the part "${name}"`);
-      const perFile = secondsPerFile(files, seconds);
+      const perFile = Math.max(secondsMin, secondsPerFile(files, seconds));
       const env = { CORVO_PROVE_SECONDS: String(perFile), CORVO_FROM_SEED: String(seed) };
       await step(`${name}: ${about}`, async () => {
         const paths = files.map((file) => join(root, file));
