@@ -195,7 +195,7 @@ class Player {
     if (verb === "work") {
       const options = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
       const answer = await this.driver.request(verb, { ...args, options });
-      if (answer.error === undefined) this.workers.add(String(args.worker));
+      if (!("error" in answer)) this.workers.add(String(args.worker));
       return answer;
     }
     return this.driver.request(verb, args);

@@ -464,7 +464,8 @@ type EnqueueRequest struct {
 	UniqueKey string `protobuf:"bytes,101,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
 	// How long the job keeps its unique key after it was completed, in seconds. 0 or less: it releases the key at once.
 	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
-	// Total number of attempts, at most 1,000,000. 0 and 1 both mean one attempt. Absent: 3.
+	// Total number of attempts, at most 1,000,000. 0 and 1 both mean one attempt. Absent: 3. REST also accepts the name
+	// `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// Growth of the delay between attempts: `exponential`, `linear`, `fixed`, `none`, or with jitter, so that jobs that
 	// failed together do not return together: `full_jitter` (between 0 and the exponential delay) or `equal_jitter`
@@ -527,7 +528,8 @@ type EnqueueRequest struct {
 	// ID of an open batch that this job joins. An unknown or sealed batch is an error. Empty: none.
 	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
 	// Delay in milliseconds before the job can be fetched, 0 to 366 days. Counted by the server's clock. Above 0, the job
-	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0.
+	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0. REST also accepts `delay` with a duration
+	// like `1h`.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Key of this job in its namespace, up to 255 bytes. For 24 hours, an enqueue with the same key adds nothing, and its
 	// response names this job, whatever has become of it and whatever else the request says. A caller with a queue
@@ -1269,7 +1271,7 @@ type EnqueueWebhookRequest struct {
 	Priority string `protobuf:"bytes,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// See EnqueueRequest.unique_key.
 	UniqueKey string `protobuf:"bytes,4,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// Total number of attempts. Absent: 3.
+	// Total number of attempts. Absent: 3. REST also accepts the name `max_attempts`.
 	MaxRetries *int32 `protobuf:"varint,5,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
 	// See EnqueueRequest.scheduled_at.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
@@ -4755,18 +4757,18 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"c\n" +
 	"\tChainStep\x12!\n" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x12+\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xfd\f\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xf2\r\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
-	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12\"\n" +
-	"\bpriority\x18d \x01(\tB\x06\x8a\xb5\x18\x02`@R\bpriority\x12&\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12G\n" +
+	"\bpriority\x18d \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
 	"unique_key\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x122\n" +
-	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x123\n" +
-	"\vmax_retries\x18g \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AH\x00R\n" +
-	"maxRetries\x88\x01\x01\x12+\n" +
-	"\rretry_backoff\x18h \x01(\tB\x06\x8a\xb5\x18\x02`@R\fretryBackoff\x121\n" +
+	"\runique_period\x18f \x01(\x03B\r\x8a\xb5\x18\ty\x00\x00\x00\x00P(~AR\funiquePeriod\x12B\n" +
+	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
+	"maxRetries\x88\x01\x01\x12d\n" +
+	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
 	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
 	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12=\n" +
 	"\fscheduled_at\x18k \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12*\n" +
@@ -4793,8 +4795,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x01(\x01@\x05R\x0fchainConfigJson\x12.\n" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x0f\x8a\xb5\x18\v@\bh\xe8\a\xa2\x01\x03\x98\x01\x05R\tdependsOn\x12#\n" +
-	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x125\n" +
-	"\bdelay_ms\x18z \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x121\n" +
+	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x12=\n" +
+	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x121\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12.\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12,\n" +
@@ -4833,14 +4835,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vEnqueuedJob\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x03\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\xc9\x03\n" +
 	"\x15EnqueueWebhookRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12)\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12\"\n" +
-	"\bpriority\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02`@R\bpriority\x12&\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\vpayloadJson\x12G\n" +
+	"\bpriority\x18\x03 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12&\n" +
 	"\n" +
-	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x123\n" +
-	"\vmax_retries\x18\x05 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AH\x00R\n" +
+	"unique_key\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12B\n" +
+	"\vmax_retries\x18\x05 \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
 	"maxRetries\x88\x01\x01\x12=\n" +
 	"\fscheduled_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12\x12\n" +
 	"\x04tags\x18\a \x01(\tR\x04tags\x12&\n" +
