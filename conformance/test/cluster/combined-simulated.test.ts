@@ -32,7 +32,10 @@ async function simulate<T>(
     damagesSnapshots: true,
   });
   await cluster.form(3);
-  return await cluster.world.await(work(new SimulatedTestbed(cluster), generator(seed)));
+  const testbed = new SimulatedTestbed(cluster);
+  return await cluster.world.await(work(testbed, generator(seed))).catch((cause) => {
+    throw new Error(`${cause.message}\n${testbed.summary}`, { cause: cause.cause });
+  });
 }
 
 const runWithLoss = (loss: Fault, seed: number, { bug, settleMsMax }: { bug?: Bug; settleMsMax?: number } = {}) =>

@@ -35,6 +35,19 @@ export class SimulatedTestbed implements Testbed {
     this.nodes = cluster.machines.map((machine) => this.supervised(machine));
   }
 
+  /** The state of each node, for the message of a failed test. */
+  get summary(): string {
+    return this.nodes
+      .map(({ machine: { id, process, fatal }, condition }, node) => {
+        const { raft } = process?.opened ?? {};
+        const log =
+          raft && `term ${raft.term}, leader ${raft.leaderId}, applied ${raft.appliedIndex} of ${raft.lastIndex}`;
+        const details = [condition, log, process && `disk pressure ${process.storage.space.pressure}`, fatal];
+        return `--- node ${node}, member ${id}: ${details.filter(Boolean).join("; ")} ${JSON.stringify(raft?.status())}`;
+      })
+      .join("\n");
+  }
+
   nowMs(): number {
     return this.cluster.world.nowMs;
   }

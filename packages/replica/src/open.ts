@@ -66,10 +66,13 @@ export interface OpenedReplica {
   /** The snapshot that the state was restored from. */
   restoredFrom: StoredSnapshot | undefined;
   /**
-   * Returns a snapshot that contains `index`, and the jobs finished since `archiveEnd`, the end of the other member's
+   * Returns a snapshot that contains `wanted.index`, and the jobs finished since `archiveEnd`, the end of the other member's
    * archive. Undefined: the disk is full.
    */
-  offerSnapshot(index: number, archiveEnd: ArchivePlace): Promise<SnapshotTransfer | undefined>;
+  offerSnapshot(
+    wanted: Pick<SnapshotWanted, "to" | "index">,
+    archiveEnd: ArchivePlace,
+  ): Promise<SnapshotTransfer | undefined>;
   /**
    * Installs a snapshot of another member. From this call on, this replica applies no entries, so the end of its
    * archive, which `ask` receives, does not move. When the promise has settled, `stop` the replica and open it again.
@@ -145,14 +148,14 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     await snapshotter?.stop();
     await raft.stop();
   };
-  const source = { engine, snapshotter, snapshots, archive };
+  const source = { raft, snapshotter, snapshots, archive };
   return {
     replica,
     raft,
     snapshotter,
     restoredFrom,
     stop,
-    offerSnapshot: (index, archiveEnd) => offerSnapshot(source, index, archiveEnd),
+    offerSnapshot: (wanted, archiveEnd) => offerSnapshot(source, wanted, archiveEnd),
     takeSnapshot: async (ask) => {
       superseded = true;
       await source.snapshotter.stop();

@@ -1,6 +1,6 @@
-import { type Engine, snapshotArchiveEnd } from "@corvo/engine";
+import { snapshotArchiveEnd } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import type { RaftNode } from "@corvo/raft";
+import { decodeConf, type RaftNode, type SnapshotWanted } from "@corvo/raft";
 import {
   type ArchivePlace,
   type ArchiveStore,
@@ -30,20 +30,24 @@ export interface OfferedSnapshot {
 }
 
 export interface TransferSource {
-  engine: Engine;
+  raft: RaftNode;
   snapshotter: Snapshotter;
   snapshots: SnapshotStore;
   archive: ArchiveStore;
 }
 
-/** A snapshot that contains `index`, for a member whose archive ends at `archiveEnd`. Undefined: the disk is full. */
+/** Returns the snapshot for a member whose archive ends at `archiveEnd`, or undefined if the disk is full. */
 export async function offerSnapshot(
   source: TransferSource,
-  index: number,
+  wanted: Pick<SnapshotWanted, "to" | "index">,
   archiveEnd: ArchivePlace,
 ): Promise<SnapshotTransfer | undefined> {
-  const { snapshotter, archive } = source;
+  const { raft, snapshotter, archive } = source;
   await snapshotter.settled();
+  // Raft refuses a snapshot from a time when the receiver was not a member, so such a receiver needs a new one.
+  const members = snapshotter.latest && decodeConf(snapshotter.latest.conf);
+  const wasMember = members !== undefined && [...members.voters, ...members.learners].includes(wanted.to);
+  const index = wasMember ? wanted.index : Math.max(wanted.index, raft.appliedIndex);
   if ((snapshotter.latest?.index ?? 0) < index) await snapshotter.cut();
   const snapshot = snapshotter.latest;
   if (snapshot === undefined || snapshot.index < index) return undefined;

@@ -157,7 +157,7 @@ class Group {
     const life = to.life;
     if (receiver === undefined || this.network.isCut(from.id, to.id)) return sender.raft.reportSnapshot(to.id, false);
     const ask = async (archiveEnd: ArchivePlace) => {
-      const transfer = await sender.offerSnapshot(wanted.index, archiveEnd);
+      const transfer = await sender.offerSnapshot(wanted, archiveEnd);
       if (transfer === undefined) throw new Error("no room for a snapshot");
       this.onTake(to, false);
       return { transfer, frame: wanted.frame(transfer.meta) };

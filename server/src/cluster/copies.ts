@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { pipeline } from "node:stream/promises";
 import type { Clock } from "@corvo/protocol";
-import { decodeConf, type SnapshotWanted } from "@corvo/raft";
+import type { SnapshotWanted } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import { resetStream } from "@corvo/transport";
@@ -112,7 +112,7 @@ export class Copies {
     try {
       const headers = await responseOf(stream);
       if (Number(headers[":status"]) !== 200) return false;
-      const transfer = await this.opened.offerSnapshot(this.indexFor(to, index), readPlace(String(headers[endHeader])));
+      const transfer = await this.opened.offerSnapshot({ to, index }, readPlace(String(headers[endHeader])));
       if (transfer === undefined) throw new Error("the disk has no room for a snapshot");
       const offered = { transfer, frame: frame(transfer.meta) };
       const [answer] = await Promise.all([textOf(stream), pipeline(encodeCopy(offered), stream)]);
@@ -121,14 +121,6 @@ export class Copies {
     } finally {
       resetStream(stream);
     }
-  }
-
-  /** Raft refuses a snapshot from a time when the receiver was no member. A newer one is then written. */
-  private indexFor(to: number, index: number): number {
-    const { snapshotter, raft } = this.opened;
-    const conf = snapshotter.latest && decodeConf(snapshotter.latest.conf);
-    const knowsIt = conf !== undefined && [...conf.voters, ...conf.learners].includes(to);
-    return knowsIt ? index : Math.max(index, raft.appliedIndex);
   }
 
   private async receive(stream: ServerHttp2Stream, received: () => void): Promise<void> {

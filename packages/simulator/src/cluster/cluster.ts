@@ -138,7 +138,7 @@ export class Cluster {
     if (to === undefined || receiver === undefined || this.links.isBlocked(from.name, to.name))
       return void this.world.plan(100, () => sender.opened.raft.reportSnapshot(wanted.to, false));
     const ask = async (archiveEnd: ArchivePlace) => {
-      const transfer = await Promise.race([sender.opened.offerSnapshot(wanted.index, archiveEnd), sender.over]);
+      const transfer = await Promise.race([sender.opened.offerSnapshot(wanted, archiveEnd), sender.over]);
       if (transfer === undefined) return undefined;
       await this.world.sleep(this.copyMs);
       if (this.options.bug === "copies without finished jobs") transfer.records = nothing();
