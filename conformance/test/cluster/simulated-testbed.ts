@@ -216,6 +216,7 @@ export class SimulatedTestbed implements Testbed {
       for await (const _ of storage.archive.records(engine.archiveEnd));
       node.isArchiveChecked = true;
     } catch (cause) {
+      if (cause instanceof DiskFull) return;
       if (!(cause instanceof ArchiveDamaged)) throw cause;
       if (machine.serves) return void members.handOver();
       const next = this.cluster.add(machine.name);

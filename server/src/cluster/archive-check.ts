@@ -1,7 +1,7 @@
 import type { Reads } from "@corvo/engine";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { OpenedReplica } from "@corvo/replica";
-import { ArchiveDamaged, type Storage } from "@corvo/storage";
+import { ArchiveDamaged, DiskFull, type Storage } from "@corvo/storage";
 import { detach } from "../uncaught.js";
 
 /** A start checks only the end of the archive. The rest is read at this speed, so that requests do not notice it. */
@@ -35,13 +35,16 @@ export class ArchiveCheck {
   private async run(): Promise<void> {
     const { signal } = this.ended;
     try {
-      for (let waitMs = firstMs; ; waitMs = periodMs) {
+      for (let waitMs = firstMs; ; ) {
         while (!this.isLevel) await sleepOrAbort(this.clock, pauseMs, signal);
         const lost = lostJobs(this.opened.replica.engine, this.archive); // at once: they would not be found
         if (lost !== undefined) this.onDamage(lost);
         await sleepOrAbort(this.clock, waitMs, signal);
+        waitMs = periodMs;
         await this.readAll(signal).catch((cause) => {
-          if (!(cause instanceof ArchiveDamaged)) throw cause; // the archive has reported it
+          // On a full disk, some records are not in their files yet. The archive reports damage by itself.
+          if (cause instanceof DiskFull) waitMs = firstMs;
+          else if (!(cause instanceof ArchiveDamaged)) throw cause;
         });
       }
     } catch {
