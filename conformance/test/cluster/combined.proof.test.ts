@@ -19,7 +19,7 @@ const sideBySide = 2;
 async function onNewCluster<T>(work: (testbed: RealTestbed) => Promise<T>): Promise<T> {
   const testbed = await RealTestbed.start(hasMachines);
   return await work(testbed).catch((cause) => {
-    throw new Error(`${cause.message}\n${testbed.logs}`, { cause });
+    throw new Error(`${cause.message}\n${testbed.logs}`, { cause: cause.cause });
   });
 }
 

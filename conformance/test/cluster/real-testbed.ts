@@ -23,7 +23,8 @@ const callMsMax = 4000;
 async function call(url: string, method: string, path: string, body?: object) {
   try {
     const signal = AbortSignal.timeout(callMsMax);
-    const response = await fetch(`${url}${path}`, { method, body: body && JSON.stringify(body), signal });
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${url}${path}`, { method, headers, body: body && JSON.stringify(body), signal });
     return { status: response.status, text: await response.text() };
   } catch {
     return undefined;
@@ -60,6 +61,7 @@ export class RealTestbed implements Testbed {
   private fourthState: "absent" | "wanted" | "leaving" = "absent";
   private failure: unknown;
   private isOver = false;
+  private lastRejection = "none";
 
   private constructor(
     private readonly nodes: readonly ClusterNode[],
@@ -81,9 +83,10 @@ export class RealTestbed implements Testbed {
     return new RealTestbed(nodes, all[3], hasMachines ? [] : ["partition", "fullDisk"]);
   }
 
-  /** The last lines of each node's log. */
+  /** The last lines of each node's log, and the last error that a client has received. */
   get logs(): string {
-    return this.nodes.map(({ process }, node) => `--- node ${node}\n${process.lines.slice(-12).join("\n")}`).join("\n");
+    const logs = this.nodes.map(({ process }, node) => `--- node ${node}\n${process.lines.slice(-20).join("\n")}`);
+    return [...logs, `--- the last rejection: ${this.lastRejection}`].join("\n");
   }
 
   nowMs(): number {
@@ -231,6 +234,7 @@ export class RealTestbed implements Testbed {
         const response = await call(url, "POST", `/api/v1/${path}`, body);
         if (response !== undefined && response.status < 300)
           return response.text === "" ? undefined : JSON.parse(response.text);
+        this.lastRejection = response?.text ?? this.lastRejection;
         if (this.nowMs() > endMs) break;
       }
     return undefined;
