@@ -175,7 +175,7 @@ export class RealTestbed implements Testbed {
         const readiness = await call(url, "GET", "/readyz");
         if (readiness?.text.includes("the data of this node are damaged")) return "damaged";
         if (readiness?.status !== 503) return "other";
-        return (await call(url, "GET", "/api/v1/metrics"))?.text.includes("corvo_cluster_diverged 1")
+        return (await call(url, "GET", "/api/v1/metrics"))?.text.includes("\ncorvo_cluster_diverged 1")
           ? "diverged"
           : "other";
       }),
