@@ -3,6 +3,7 @@ import type { Replica } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
 import { type ClientNames, Scope } from "@corvo/transport";
 import type { View } from "@corvo/view";
+import { keepLastBackupTime } from "./admin/last-backup.js";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
@@ -137,6 +138,7 @@ export async function openGroups(given: GroupOptions): Promise<{ groups: Groups;
   const clientNames = limitNames(options.trustedProxies);
   const reports = membership?.reports ?? new NodeReports(options.dataDir, clock);
   reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
+  await keepLastBackupTime(reports, options.dataDir, clock.nowMs(), log);
   const guard = createGuard(first, options, log, {
     ssoSinceMs,
     signingKeys,

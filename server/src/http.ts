@@ -12,6 +12,7 @@ import {
   type NodeResponse as ServerResponse,
   serverTiming,
 } from "@corvo/transport";
+import { credentialOf } from "./auth/credential.js";
 import { bulkProgressRoute, eventsRoute, httpAccess } from "./auth/http-access.js";
 import { eventViewOf } from "./auth/names.js";
 import { confined, type Principal } from "./auth/principal.js";
@@ -61,7 +62,6 @@ export function httpHandler(context: HttpContext): NodeHandler {
   const routes = textRoutes(context);
   const streams = streamRoutes(context);
   const { producer, worker } = context.options.codeq;
-  /** Scrapers of codeQ send no credential. Without tokens of codeQ, its metrics need one like those of Corvo. */
   const ofCodeq = producer !== undefined || worker !== undefined;
   /** For unknown paths, any valid credential suffices. */
   const admit = (req: IncomingMessage, name: string | undefined): Admitted | Promise<Admitted> => {
@@ -77,7 +77,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
     const url = req.url ?? "/";
     const query = url.indexOf("?");
     const path = query < 0 ? url : url.slice(0, query);
-    const route = Object.hasOwn(routes, path) ? routes[path] : pageRoute(context.dashboard, path, req);
+    let route = Object.hasOwn(routes, path) ? routes[path] : pageRoute(context.dashboard, path, req);
     const name = progressTask(path) === undefined ? path : bulkProgressRoute;
     const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
     if (!route && !stream && context.rest(req, res)) return; // counts the request itself
@@ -123,8 +123,13 @@ export function httpHandler(context: HttpContext): NodeHandler {
       } else if (route && asked === undefined) answer(route, send).catch(failed);
       else if (route) answerInTurn(context, { req, res, asked: asked as Principal, name }, route, send).catch(failed);
     };
-    const needed = method !== "OPTIONS" && (isGuarded(path) || (path === "/metrics" && !ofCodeq));
-    const admitted = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    const needed = method !== "OPTIONS" && isGuarded(path);
+    let admitted = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    // Scrapers of codeQ send no credential, and get only its series. A wrong credential is still an error.
+    if (ofCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
+      admitted = undefined;
+      route = async (send) => sendMetrics(send, await context.codeqMetrics.text());
+    }
     const asked = stream ? context.namespaces.withShard(admitted) : admitted;
     if (asked instanceof Promise) asked.then((settled) => res.destroyed || serve(settled)).catch(failed);
     else serve(asked);
@@ -162,12 +167,9 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
       if (error === undefined) sendJson(send, 200, { status: "ok" });
       else sendJson(send, 503, { error, code: "UNHEALTHY" });
     },
-    "/api/v1/metrics": async (send) => {
-      const text = await context.metrics.registry.metrics();
-      send(200, "text/plain; version=0.0.4; charset=utf-8", Buffer.from(text));
-    },
+    "/api/v1/metrics": async (send) => sendMetrics(send, await context.metrics.text()),
     "/metrics": async (send) =>
-      send(200, "text/plain; version=0.0.4; charset=utf-8", Buffer.from(await context.codeqMetrics.text())),
+      sendMetrics(send, `${await context.metrics.text()}\n${await context.codeqMetrics.text()}`),
     "/api/v1/debug/runtime": (send) => sendJson(send, 200, runtime()),
   };
   if (context.docs) {
@@ -205,7 +207,7 @@ function streamRoutes({ groups, namespaces }: HttpContext): Record<string, Strea
 
 /** Below /api, authentication comes first, even for unknown paths (spec/rest.md §1). Probes and documents need none. */
 function isGuarded(path: string): boolean {
-  return path.startsWith("/api/") || path.startsWith("/debug/");
+  return path.startsWith("/api/") || path.startsWith("/debug/") || path === "/metrics";
 }
 
 export function headerOf(req: Pick<IncomingMessage, "headers">): (name: string) => string | undefined {
@@ -278,6 +280,10 @@ function write(
     ...more,
   ]);
   res.end(body);
+}
+
+function sendMetrics(send: Send, text: string): void {
+  send(200, "text/plain; version=0.0.4; charset=utf-8", Buffer.from(text));
 }
 
 function sendJson(send: Send, status: number, value: unknown): void {

@@ -1,5 +1,6 @@
 import { statfs } from "node:fs/promises";
 import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import type { Clock } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import type { Wait } from "./admin/pprof-waits.js";
@@ -33,6 +34,7 @@ export class NodeMetrics {
     /** The replica of each shard. */
     private readonly replicas: readonly Replica[],
     private readonly dataDir: string,
+    private readonly clock: Clock,
   ) {
     this.gc = new PerformanceObserver((list) => {
       for (const { duration, detail } of list.getEntries() as (PerformanceEntry & { detail?: { kind?: number } })[]) {
@@ -116,17 +118,20 @@ export class NodeMetrics {
     this.gauge("corvo_disk_size_bytes", "Size of the file system with the data directory.", () => room("blocks"));
     this.gauge(
       "corvo_accepting_jobs",
-      "1 if new jobs are accepted. 0 if the disk or the memory limit for jobs is full, or if the node is not the leader.",
-      () => Number(this.replicas.some((replica) => replica.serving && replica.refusesNewWork() === undefined)),
+      "0 while this node, as a leader, rejects new jobs because its disk or its memory for jobs is full. Otherwise 1.",
+      () => Number(this.replicas.every((replica) => !replica.serving || replica.refusesNewWork() === undefined)),
     );
   }
 
   private schedulerSeries(): void {
     const { replicas } = this;
-    const timersDoneMs = (): number => {
-      const led = replicas.filter(({ serving }) => serving);
-      return Math.min(...(led.length > 0 ? led : replicas).map((replica) => replica.timersDoneMs));
-    };
+    const lagMs = (): number => Math.max(...replicas.map((replica) => replica.timersLagMs));
+    const timersDoneMs = (): number => this.clock.nowMs() - lagMs();
+    this.gauge(
+      "corvo_scheduler_lag_seconds",
+      "How long a scheduled job, a retry or the expiry of a lease has been overdue. Always 0 on a follower.",
+      () => lagMs() / 1000,
+    );
     const lastPurgeMs = (): number => Math.max(...replicas.map(({ counters }) => counters.lastPurgeMs));
     for (const task of ["promote", "reclaim", "expire", "purge"] as const) {
       const purge = task === "purge";

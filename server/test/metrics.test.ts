@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
+import { serveCodeq } from "./codeq-server.js";
 import { serve, type TestServer } from "./harness.js";
+import { withoutSearch } from "./small-files.js";
 
 const server = await serve();
 
@@ -117,6 +119,107 @@ it("what jobs did is counted over every path", async () => {
   ).toBe(1);
   expect(text).not.toContain("job_1"); // unknown paths share one route
   await server.stop();
+});
+
+it("/metrics has Corvo's series too, and only codeQ's for a scraper of codeQ without a credential", async () => {
+  expect((await server.rest.get("/metrics")).text).toMatch(/^corvo_accepting_jobs 1$.*^codeq_dlq_depth/ms);
+  const { rest, stop } = await serveCodeq();
+  const key = "the-key-of-the-admin";
+  await rest.post("auth/keys", { name: "root", role: "admin", key });
+  const anonymous = await rest.get("/metrics");
+  expect([anonymous.status, /^codeq_/m.test(anonymous.text), /corvo_/.test(anonymous.text)]).toEqual([
+    200,
+    true,
+    false,
+  ]);
+  const scrapeWith = (credential: string) => rest.with({ authorization: `Bearer ${credential}` }).get("/metrics");
+  expect((await scrapeWith(key)).text).toMatch(/^corvo_accepting_jobs 1$.*^codeq_dlq_depth/ms);
+  expect((await scrapeWith("wrong")).status).toBe(401);
+  await stop();
+});
+
+it("each queue has its own counters and durations, which a restart does not count again", async () => {
+  const server = await serve(withoutSearch);
+  const { rest } = server;
+  await rest.add("mail");
+  await rest.add("failing", { max_retries: 3, retry_backoff: "none" });
+  await rest.add("crashing", { max_retries: 1 });
+  await server.advance(2000);
+  const job = await rest.take("mail", 60);
+  await server.advance(7000);
+  await rest.post(`ack/${job.job_id}`, {});
+  for (let attempt = 0; attempt < 3; attempt++) {
+    await rest.post(`fail/${(await rest.take("failing")).job_id}`, { error: "no" });
+    await server.advance(5);
+  }
+  await rest.take("crashing");
+  await server.advance(120_000);
+  const totalsOf = async (from: TestServer, queue: string): Promise<number[]> => {
+    const { value } = await scrape(from);
+    const events = ["enqueued", "completed", "failed", "dead", "lease_expiries"];
+    return events.map((event) => value(`corvo_queue_${event}_total{queue="${queue}"}`));
+  };
+  expect(await totalsOf(server, "mail")).toEqual([1, 1, 0, 0, 0]);
+  expect(await totalsOf(server, "failing")).toEqual([1, 0, 3, 1, 0]);
+  expect(await totalsOf(server, "crashing")).toEqual([1, 0, 1, 1, 1]);
+  const { value, text } = await scrape(server);
+  expect(value('corvo_queue_wait_seconds_sum{queue="mail"}')).toBe(2);
+  expect(value('corvo_queue_run_seconds_sum{queue="mail"}')).toBe(7);
+  expect([5, 10].map((le) => value(`corvo_queue_run_seconds_bucket{queue="mail",le="${le}"}`))).toEqual([0, 1]);
+  expect(value('corvo_queue_run_seconds_count{queue="failing"}')).toBe(3);
+  expect([...lint(text)]).toEqual([]);
+  await server.stop();
+  const restarted = await serve(withoutSearch, server.dir);
+  expect(await totalsOf(restarted, "failing")).toEqual([0, 0, 0, 0, 0]);
+  await restarted.stop();
+});
+
+it("a queue's latency starts when its job is due, and its workers count while they can take jobs", async () => {
+  const server = await serve(withoutSearch);
+  const { rest } = server;
+  const gauges = async (): Promise<number[]> => {
+    const { value } = await scrape(server);
+    return ["latency_seconds", "workers", "worker_slots"].map((name) => value(`corvo_queue_${name}{queue="mail"}`));
+  };
+  await rest.add("mail", { delay: "1h" });
+  await server.advance(3_600_000);
+  await server.advance(30_000);
+  expect(await gauges()).toEqual([30, 0, 0]);
+  for (const worker_id of ["a", "b", "c"])
+    await rest.post("heartbeat", { worker: { worker_id, hostname: "h", slots: 4, queues: ["mail"] } });
+  await rest.post("workers/c/quiet");
+  await rest.post("fetch", { queues: ["mail"], worker_id: "a", hostname: "h", timeout: 600 });
+  expect(await gauges()).toEqual([0, 2, 8]);
+  await server.advance(61_000);
+  expect(await gauges()).toEqual([0, 1, 4]); // only the worker with a job is left
+  await server.stop();
+});
+
+it("queues beyond the 500 oldest, and one named _other, share their series and lose no job", async () => {
+  const server = await serve(withoutSearch);
+  const queues = ["_other", ...Array.from({ length: 502 }, (_, i) => `q${i + 1}`)];
+  await server.rest.post("enqueue/batch", { jobs: queues.map((queue) => ({ queue })) });
+  const { text, value } = await scrape(server);
+  expect(text.match(/^corvo_queue_enqueued_total\{/gm)).toHaveLength(500);
+  expect(value('corvo_queue_enqueued_total{queue="q499"}')).toBe(1);
+  expect(value('corvo_queue_enqueued_total{queue="_other"}')).toBe(4);
+  expect(value('corvo_queue_jobs{queue="_other",state="pending"}')).toBe(4);
+  await server.stop();
+});
+
+it("the age of the last backup survives a restart", async () => {
+  const server = await serve(withoutSearch);
+  const ageOf = async (from: TestServer) => (await scrape(from)).value("corvo_backup_age_seconds");
+  await server.advance(50_000);
+  expect(await ageOf(server)).toBe(50);
+  await server.rest.get("admin/backup?format=archive");
+  await server.advance(20_000);
+  await server.rest.get("admin/backup?format=json"); // an export of jobs is not a backup
+  expect(await ageOf(server)).toBe(20);
+  await server.stop();
+  const restarted = await serve(withoutSearch, server.dir);
+  expect(await ageOf(restarted)).toBeGreaterThanOrEqual(20);
+  await restarted.stop();
 });
 
 it("the log as JSON has stable keys, and neither it nor the metrics know a payload", async () => {

@@ -52,7 +52,6 @@ export interface ReplicaCounters {
   appliedEntries: number;
   overloaded: number;
   ticks: number;
-  lastTickMs: number;
   purges: number;
   lastPurgeMs: number;
 }
@@ -63,7 +62,6 @@ export function newCounters(): ReplicaCounters {
     appliedEntries: 0,
     overloaded: 0,
     ticks: 0,
-    lastTickMs: 0,
     purges: 0,
     lastPurgeMs: 0,
   };

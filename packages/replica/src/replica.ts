@@ -137,9 +137,9 @@ export class Replica {
     return this.inFlight.commands + (this.gathering?.commands ?? 0) + this.fair.waiting + this.handingOver.commands;
   }
 
-  /** All timers up to this time have run (leases, retries, schedules, expiries). Equal to now, unless a tick is late. */
-  get timersDoneMs(): number {
-    return this.serving ? Math.min(this.clock.nowMs(), this.engine.nextTimerMs()) : this.counters.lastTickMs;
+  /** How long the next timer (of a lease, a retry, a schedule or an expiry) has been overdue. Only a leader runs timers. */
+  get timersLagMs(): number {
+    return this.serving ? Math.max(0, this.clock.nowMs() - this.engine.nextTimerMs()) : 0;
   }
 
   /** How long the earliest lease end and the earliest scheduled job have been due without an entry. 0 or less: nothing is due. */
@@ -374,6 +374,7 @@ export class Replica {
       if (entry.type !== 0) this.membersVersion = 0;
       return this.engine.skip(entry.index, entry.term);
     }
+    this.engine.measured.isLeader = mine !== undefined;
     if (mine) {
       failpoint("apply-before");
       const startMs = this.clock.monotonicMs();
@@ -396,7 +397,6 @@ export class Replica {
   private tick(): void {
     if (!this.serving) return;
     this.counters.ticks++;
-    this.counters.lastTickMs = this.clock.nowMs();
     this.add(internalCommand(Verb.TICK), undefined);
   }
 

@@ -44,7 +44,7 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
       }
     }
     if (sizes.length > 1) yield endOfParts(sizes);
-    context.reports.backupMs = clock.nowMs();
+    await context.reports.noteBackup(clock.nowMs());
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup made", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {

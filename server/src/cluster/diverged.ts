@@ -3,15 +3,11 @@
 // nothing on its disk, and stays up so that its alert keeps firing until an operator decides what to do.
 import { sleepOrAbort } from "@corvo/protocol";
 import type { Log } from "../log.js";
+import { divergedGauge, raised } from "../metrics/fault-gauges.js";
 import { optionsOfShard } from "../shards/directory.js";
 import type { StartState } from "../startup/answer-early.js";
 import type { ServerOptions } from "../startup/options.js";
 import { readClusterFile } from "./cluster-file.js";
-
-export const divergedGauge = {
-  name: "corvo_cluster_diverged",
-  help: "1 if this node has stopped because it holds committed entries that the leader lacks.",
-};
 
 const reminderMs = 10 * 60_000;
 
@@ -25,15 +21,14 @@ export async function waitIfDiverged(
   for (let shard = 0; shard < options.shards; shard++) {
     const reason = (await readClusterFile(optionsOfShard(options, shard).dataDir))?.diverged;
     if (reason === undefined) continue;
-    const { name, help } = divergedGauge;
-    early.metrics = `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} 1\n`;
+    early.metrics = raised(divergedGauge);
     early.reason = "this node has stopped, because it holds committed entries that the leader lacks";
     for (;;) {
       log.error(early.reason, {
         reason,
         ...(options.shards > 1 && { shard }),
         data_dir: options.dataDir,
-        hint: 'another node has lost data, and this directory may hold the only copy of acknowledged jobs. Keep it, and follow "A node has diverged" in docs/cluster.md',
+        hint: 'another node has lost data, and this directory may hold the only copy of acknowledged jobs. Keep it, and follow "A node has diverged" in docs/runbook.md',
       });
       await sleepOrAbort(options.clock, reminderMs, signal);
     }

@@ -31,6 +31,11 @@ export class Mender {
     private readonly clock: Clock,
   ) {}
 
+  /** Whether damage has been found, and this node has not yet started again to repair it. */
+  get isDamaged(): boolean {
+    return this.asks;
+  }
+
   /**
    * The replica has stopped for this reason. Returns false if the process must end. Otherwise this node starts again, either to replace its
    * damaged data with that of the others, or to wait for an operator because it has diverged.

@@ -39,7 +39,11 @@ it("knows the round trip to a member from its answers, without the time that it 
   expect(one.of(2).roundTripUs).toBe(3000n);
   two.backupMs = 5000;
   one.heard(2, say(two), clock.nowMs());
-  expect(one.lastBackupMs).toBe(5000);
+  expect(one.backupMs).toBe(5000);
+  two.backupMs = clock.nowMs() + 60_000; // its clock is wrong
+  clock.advance(1);
+  one.heard(2, say(two), clock.nowMs());
+  expect(one.backupMs).toBe(5000);
 });
 
 it("tells the others within which time 99 of 100 syncs of its log ended", () => {

@@ -68,9 +68,11 @@ export class Pace {
 
 /** What the members report about themselves every second, for the status of the cluster. */
 export class NodeReports {
-  /** When this node has made its last complete backup, in Unix milliseconds. 0: not since its start. */
+  /** When any node completed the last backup, in Unix milliseconds. 0: no backup is known. */
   backupMs = 0;
-  /** The same for its last snapshot. */
+  /** Called when `backupMs` has changed. */
+  onBackup = async (): Promise<void> => {};
+  /** When this node wrote its last snapshot, in Unix milliseconds. */
   snapshotMs = () => 0;
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
@@ -97,6 +99,9 @@ export class NodeReports {
     const trip = echo && heardUs - echo.sentUs - echo.heldUs;
     const trips = [...(trip !== undefined && trip > 0n ? [trip] : []), ...(known?.trips ?? [])].slice(0, tripsKept);
     this.nodes.set(id, { pace, report, heardMs: nowMs, heardUs, trips });
+    // A time in the future comes from a wrong clock, and would hide that later backups are missing.
+    const backupMs = Number(report.backupAtMs);
+    if (backupMs > this.backupMs && backupMs <= nowMs) detach("recording a backup", this.noteBackup(backupMs));
   }
 
   /** What this node tells the others. */
@@ -120,9 +125,10 @@ export class NodeReports {
     };
   }
 
-  /** When any node has made the last backup. */
-  get lastBackupMs(): number {
-    return Math.max(this.backupMs, ...[...this.nodes.values()].map(({ report }) => Number(report.backupAtMs)));
+  /** This node or another one has completed a backup. */
+  noteBackup(atMs: number): Promise<void> {
+    this.backupMs = atMs;
+    return this.onBackup();
   }
 
   /** Whether another member has reported that its state is not recent. */

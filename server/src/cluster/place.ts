@@ -4,6 +4,7 @@ import { rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { DataDirectoryError, type Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
+import { damagedGauge, raised } from "../metrics/fault-gauges.js";
 import { optionsOfShard } from "../shards/directory.js";
 import type { StartState } from "../startup/answer-early.js";
 import { isAnyHost, joinHostPort, parseBind } from "../startup/cluster-options.js";
@@ -57,6 +58,7 @@ export async function findCluster(
   const known = await readClusterFile(dataDir);
   if (mustRejoin(known, damaged)) {
     early.reason = "the data of this node are damaged; it waits for the leader, which has them";
+    early.metrics = raised(damagedGauge);
     return await joinAgain({ ...whereItListens(known, options), rejoin: known.rejoin }, options, port, log, signal);
   }
   if (known?.hasData && !existsSync(resolve(dataDir, "identity")))

@@ -1,9 +1,9 @@
 import { Counter, Gauge, type Registry } from "prom-client";
-import { divergedGauge } from "../cluster/diverged.js";
 import type { Membership } from "../cluster/membership.js";
 import { isReachable, memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
 import { sumOver } from "../shards/shard.js";
+import { damagedGauge, divergedGauge } from "./fault-gauges.js";
 
 const namespacesPerShardMax = 500;
 
@@ -37,6 +37,12 @@ export function clusterMetrics(
   );
   // A node that has diverged serves only this gauge, with the value 1.
   gauge(divergedGauge.name, divergedGauge.help, () => 0);
+  gauge(damagedGauge.name, damagedGauge.help, () =>
+    Number(
+      rows().some(({ self, role }) => self && role === "Rejoining") ||
+        membership.inAllShards.some(({ mender }) => mender.isDamaged),
+    ),
+  );
   counter("corvo_cluster_elections_total", "Changes of the leader.", () => elections.count);
   gauge(
     "corvo_cluster_failover_seconds",
@@ -67,6 +73,16 @@ export function clusterMetrics(
     "Connections closed because of what came on them.",
     () => peers.counters.badFrames,
   );
+  void new Gauge({
+    name: "corvo_peer_reachable",
+    help: "1 if this node has heard from the other node within 2 s, in every shard.",
+    labelNames: ["node"],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { id = "", self, reachable } of rows()) if (!self) this.set({ node: id }, Number(reachable));
+    },
+  });
   void new Gauge({
     name: "corvo_peer_rtt_seconds",
     help: "Time that a message to a node and back takes. Absent: the node does not answer.",

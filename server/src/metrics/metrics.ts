@@ -7,9 +7,9 @@ import { NodeMetrics } from "../node-metrics.js";
 import type { OpenLimits } from "../open-limits.js";
 import { type ShardFacts, sumOver } from "../shards/shard.js";
 import { Distribution, register } from "./distribution.js";
-import { queueLabelsMax, queueMetrics, workerMetrics } from "./queue-metrics.js";
+import { type MeasuredShard, queueMetrics } from "./queue-metrics.js";
 
-export type MetricsSource = Pick<Group, "shards" | "namespaces" | "streams" | "options" | "open">;
+export type MetricsSource = Pick<Group, "shards" | "namespaces" | "streams" | "options" | "open" | "reports">;
 
 /** Returns a function that adds up a number over the replicas of all shards. */
 function totalOf({ shards }: MetricsSource, read: (replica: Replica) => number): () => number {
@@ -49,6 +49,7 @@ export class Metrics {
   readonly registry = new Registry();
   private readonly queueTime = new Distribution(commitSeconds);
   private readonly applyTime = new Distribution(commitSeconds);
+  private page: Promise<string> | undefined;
   private inFlight = 0;
   private failedConnections = 0;
   private readonly abuse = new Map<string, number>();
@@ -70,9 +71,11 @@ export class Metrics {
     registers: [this.registry],
   });
 
-  constructor(source: MetricsSource) {
+  constructor(
+    private readonly source: MetricsSource,
+    private readonly shards: readonly MeasuredShard[],
+  ) {
     const replicas = source.shards.map(({ replica }) => replica);
-    const engines = replicas.map(({ engine }) => engine);
     const gauge = (name: string, help: string, read: () => number): void =>
       this.read(new Gauge({ name, help, registers: [this.registry] }), read);
     const counter = (name: string, help: string, read: () => number): void =>
@@ -84,8 +87,13 @@ export class Metrics {
     this.storageSeries(source, gauge, counter);
     this.jobSeries(source, counter);
 
-    queueMetrics(this.registry, engines);
-    workerMetrics(this.registry, engines);
+    const { clock } = source.options;
+    const startedMs = clock.nowMs();
+    gauge(
+      "corvo_backup_age_seconds",
+      "Time since any node completed a backup. If none is known, the time since this node started.",
+      () => Math.max(0, clock.nowMs() - (source.reports.backupMs || startedMs)) / 1000,
+    );
     gauge(
       "corvo_state_bytes",
       "Memory used by live jobs.",
@@ -103,7 +111,7 @@ export class Metrics {
       totalOf(source, (replica) => replica.waiters.size),
     );
 
-    this.node = new NodeMetrics(this.registry, replicas, source.options.dataDir);
+    this.node = new NodeMetrics(this.registry, replicas, source.options.dataDir, clock);
     this.httpSeries();
     gauge(
       "corvo_http_requests_in_flight",
@@ -120,6 +128,16 @@ export class Metrics {
     this.refusedSeries(source.open);
     this.abuseSeries();
     counter("corvo_metrics_errors_total", "Failed collectors of this page. Always 0.", () => 0);
+  }
+
+  /** Returns all series in the text format of Prometheus. Scrapes that overlap share the work. */
+  text(): Promise<string> {
+    this.page ??= Promise.all([this.registry.metrics(), queueMetrics(this.shards, this.source.options.clock.nowMs())])
+      .then((parts) => parts.join("\n"))
+      .finally(() => {
+        this.page = undefined;
+      });
+    return this.page;
   }
 
   /** Records an applied entry: how long its first command waited, and how long applying it took. */
@@ -264,6 +282,9 @@ export class Metrics {
     gauge("corvo_cluster_is_leader", "1 if this node is the leader (of shard 0, if there are several).", () =>
       Number(shards[0].replica.serving),
     );
+    gauge("corvo_cluster_has_leader", "1 if this node knows a leader for every shard.", () =>
+      Number(shards.every(({ replica, membership }) => replica.serving || membership?.leader !== undefined)),
+    );
     gauge(
       "corvo_raft_apply_pending",
       "Commands waiting to be applied.",
@@ -338,7 +359,7 @@ export class Metrics {
     );
   }
 
-  /** Waiting and running times of jobs, problems with leases, and the age of the oldest jobs. */
+  /** Waiting and running times of jobs, and problems with leases. */
   private jobSeries(source: MetricsSource, counter: ReadSeries): void {
     const engines = source.shards.map(({ replica }) => replica.engine);
     for (const { measured } of engines) measured.reset();
@@ -360,22 +381,6 @@ export class Metrics {
       "Leases that ended without a response of their worker.",
       sinceNow(totalOf(source, ({ engine }) => engine.eventsOf("reclaimed"))),
     );
-    const oldest = new Gauge({
-      name: "corvo_queue_oldest_seconds",
-      help: "Age of the oldest job per queue and state, for at most 500 queues of each shard.",
-      labelNames: ["queue", "state"],
-      registers: [this.registry],
-    });
-    atScrape(oldest, () => {
-      oldest.reset();
-      for (const engine of engines) {
-        const nowMs = Math.max(source.options.clock.nowMs(), engine.logTimeMs);
-        engine.oldest(
-          (queue, state, createdMs) => oldest.set({ queue, state }, Math.max(0, nowMs - createdMs) / 1000),
-          queueLabelsMax,
-        );
-      }
-    });
   }
 
   private read(series: Gauge | Counter, read: () => number): void {

@@ -111,7 +111,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     leaderChanges: leaderChanges(group),
     leaderSince: leaderSince(group),
     commitP99Us: BigInt(Math.round(group.commitTimes.p99(group.clock.monotonicMs()) * 1000)),
-    backupAt: group.reports.lastBackupMs > 0 ? timestamp(group.reports.lastBackupMs) : undefined,
+    backupAt: group.reports.backupMs > 0 ? timestamp(group.reports.backupMs) : undefined,
     liveJobs: BigInt(
       who?.ownsServerSettings ? total(({ engine }) => engine.liveJobs) : liveJobsOf(readsOf(group, call)),
     ),

@@ -22,7 +22,7 @@ export interface Observers {
 export async function observe(groups: Groups): Promise<Observers> {
   const [first] = groups;
   const { options, log, clock, shards, membership, reports, commitTimes } = first;
-  const metrics = new Metrics(first);
+  const metrics = new Metrics(first, groups);
   const client = new WebhookSender(clock, {
     allowPrivate: options.webhookAllowPrivate,
     timeoutMs: options.webhookTimeoutMs,

@@ -60,7 +60,10 @@ function endLease(s: State, row: number): void {
   }
   const timedOut = (jobs.flags(row) & JobFlag.agent) === 0 ? undefined : iterationTimedOut(s, row);
   if (timedOut === undefined) {
-    s.events.add(EventType.reclaimed, jobs.seq(row), jobs.createdMs(row), s.queues.of(jobs.queue(row)), s.logTimeMs);
+    const queue = s.queues.of(jobs.queue(row));
+    const totals = s.measured.of(queue);
+    if (totals !== undefined) totals.leaseExpiries++;
+    s.events.add(EventType.reclaimed, jobs.seq(row), jobs.createdMs(row), queue, s.logTimeMs);
     const worker = s.workers.byNumber[jobs.worker(row)];
     if (worker !== undefined) s.events.attempt(jobs.attempt(row), worker);
   }

@@ -6,8 +6,9 @@ import { EntityKind } from "../tables/entities.js";
 import { priorities, type Queue } from "../tables/queues.js";
 import { headOf } from "../worker/fetch.js";
 import { EntityReads } from "./entity-reads.js";
+import { type MeasuredQueue, measuredQueues } from "./measured-queues.js";
 import { type QueueRecord, queueRecords } from "./records.js";
-import { type ErrorGroupRecord, errorGroup, errorGroups, type OldestVisitor, oldestJobs } from "./stats.js";
+import { type ErrorGroupRecord, errorGroup, errorGroups } from "./stats.js";
 import { heldJobs, type MarkedJob, pendingTrend, type QueueActivity, queueActivity } from "./watched.js";
 
 const encoder = new TextEncoder();
@@ -64,11 +65,9 @@ export class QueueReads extends EntityReads {
     return [...state.queues.bySerial.values()].filter((queue) => reaches(tenant, queue)).map(({ name }) => name);
   }
 
-  /**
-   * Calls back with the age of the oldest job in each list of a queue, in milliseconds of log time since its creation.
-   */
-  oldest(visit: OldestVisitor, queuesMax: number): void {
-    oldestJobs(this.state, visit, queuesMax);
+  /** The queues of all namespaces with their metrics, the oldest first. There can be 100,000, so pause between them. */
+  measuredQueues(): Iterable<MeasuredQueue> {
+    return measuredQueues(this.state);
   }
 
   /** The tenant's queues, the oldest first. There can be 100,000, so pause between them. */

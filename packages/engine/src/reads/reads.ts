@@ -6,8 +6,8 @@ import { stillWaits, waitingFor } from "../batch/dependencies.js";
 import { type Explanation, explain, type SlotsOf } from "../explain/index.js";
 import { nextTimerMs } from "../leader/tick.js";
 import { staleLookup } from "../state/command.js";
-import type { Histograms } from "../state/histograms.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
+import type { Measurements } from "../state/measurements.js";
 import { findJob, findSeq40, isVisible, keptJob, notLive, reaches } from "../state/resolve.js";
 import { serverSettings, serverSettingsVersion } from "../state/server-settings.js";
 import { nameFor } from "../state/shown-names.js";
@@ -288,7 +288,7 @@ export class Reads extends BriefReads {
   }
 
   /** Durations and counters for metrics. */
-  get measured(): Histograms {
+  get measured(): Measurements {
     return this.state.measured;
   }
 

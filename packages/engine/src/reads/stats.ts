@@ -6,7 +6,6 @@ import type { State } from "../state/state.js";
 import { GroupNumber, groupRow } from "../state/statistics.js";
 import type { Tenant } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
-import { List, priorities } from "../tables/queues.js";
 
 const text = new ErrorGroupTextReader();
 
@@ -77,29 +76,4 @@ function stateOf({ entities }: State, row: number): string {
   const state = errorGroupStates[entities.flag(row)];
   const hasReturned = entities.num(row, GroupNumber.lastMs) > entities.num(row, GroupNumber.setMs);
   return state === "resolved" && hasReturned ? "regressed" : state;
-}
-
-/** The lists of a queue, by the state of their jobs. See listOf. */
-const listsByState = [
-  ["pending", Array.from({ length: priorities }, (_, priority) => priority)],
-  ["active", [List.active]],
-  ["held", [List.held]],
-  ["retrying", [List.retrying]],
-  ["scheduled", [List.scheduled]],
-] as const;
-
-export type OldestVisitor = (queue: string, state: (typeof listsByState)[number][0], createdMs: number) => void;
-
-/** Calls back with the creation time of the oldest job in each state, for up to `queuesMax` queues. */
-export function oldestJobs({ queues, jobs }: State, visit: OldestVisitor, queuesMax: number): void {
-  let left = queuesMax;
-  for (const queue of queues.bySerial.values()) {
-    if (left-- <= 0) return;
-    for (const [state, lists] of listsByState) {
-      let createdMs = Number.POSITIVE_INFINITY;
-      for (const list of lists)
-        if (queue.head[list] !== -1) createdMs = Math.min(createdMs, jobs.createdMs(queue.head[list]));
-      if (createdMs !== Number.POSITIVE_INFINITY) visit(queue.name, state, createdMs);
-    }
-  }
 }

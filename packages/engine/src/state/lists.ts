@@ -93,7 +93,9 @@ export function leave(s: State, row: number): Queue {
   queue.count[list]--;
   if (list < priorities) queue.order(list).giveBack(s.tickets.of(row));
   if (state === JobState.active) {
-    s.measured.running.add(s.logTimeMs - jobs.startedMs(row));
+    const ranMs = s.logTimeMs - jobs.startedMs(row);
+    s.measured.running.add(ranMs);
+    s.measured.of(queue)?.running.add(ranMs);
     s.leases.remove(row);
     if (queue.concurrencyMax !== 0 && queue.pending > 0) s.wake(queue);
   } else {

@@ -27,7 +27,7 @@ import { Outbox } from "../webhook/outbox.js";
 import { Command } from "./command.js";
 import { Continuations } from "./continuations.js";
 import { EntryMemo } from "./entry-memo.js";
-import { Histograms } from "./histograms.js";
+import { Measurements } from "./measurements.js";
 import { Placement } from "./placement.js";
 import { everyTenant, type Tenant } from "./tenant.js";
 
@@ -110,7 +110,7 @@ export class State implements TextOwners {
   readonly feed: ViewFeed | undefined;
 
   /** For metrics. Not part of the state. */
-  readonly measured = new Histograms();
+  readonly measured: Measurements;
 
   /** Highest engine level of the entries so far: it decides the behaviour of all verbs, and the format of snapshots. */
   level = 1;
@@ -202,6 +202,7 @@ export class State implements TextOwners {
     this.usageRowsMax = options.usageRowsMax ?? usageRowsMax;
     this.errorGroupsMax = options.errorGroupsMax ?? errorGroupsMax;
     this.queues = new Queues(seed);
+    this.measured = new Measurements(this.queues);
     this.workers = new Workers(seed, options.workersMax ?? limits.workersMax);
     this.locks = new UniqueLocks(this.arena, seed, this.memory);
     this.remembered = new IdempotencyTable(this.arena, seed, options.requestIdsMax ?? limits.requestIdsMax);

@@ -33,6 +33,8 @@ const encoder = new TextEncoder();
 export function countEnqueued(s: State, queue: Queue): void {
   s.counters.count(queue, Counted.enqueued);
   queue.activity.enqueued.add(s.logTimeMs);
+  const totals = s.measured.of(queue);
+  if (totals !== undefined) totals.enqueued++;
 }
 
 /** Counts a lease. Call it while the job is still pending, because its due time is when it became pending. */
@@ -42,6 +44,7 @@ export function countStarted(s: State, row: number, queue: Queue): void {
   const ms = Math.max(0, s.logTimeMs - s.jobs.dueMs(row));
   s.counters.waited(queue, ms);
   s.measured.waiting.add(ms);
+  s.measured.of(queue)?.waiting.add(ms);
 }
 
 /** Counts the end of an attempt: by an ack, a failure, a hold or a continuation. */
@@ -57,6 +60,10 @@ export function countEnded(s: State, row: number, queue: Queue, state: FinishedS
     state === JobState.completed ? Counted.completed : state === JobState.dead ? Counted.dead : Counted.cancelled,
   );
   if (state === JobState.completed) queue.activity.completed.add(s.logTimeMs);
+  const totals = s.measured.of(queue);
+  if (totals === undefined) return;
+  if (state === JobState.completed) totals.completed++;
+  else if (state === JobState.dead) totals.dead++;
 }
 
 /** Counts another event of a job in a queue. */
@@ -77,6 +84,8 @@ export function countFailure(
 ): void {
   s.counters.count(queue, Counted.failed);
   queue.activity.failed.add(s.logTimeMs);
+  const totals = s.measured.of(queue);
+  if (totals !== undefined) totals.failed++;
   const error = textOf(buf, start, Math.min(end, start + 4 * sampleCharsMax));
   const words = errorWords(error);
   const key = encoder.encode(errorCause(queue.name, words));

@@ -1,4 +1,5 @@
 import { decodeUtf8 } from "@corvo/protocol";
+import type { QueueTotals } from "../state/measurements.js";
 import { Activity } from "./activity.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState } from "./job-table.js";
@@ -86,6 +87,8 @@ export class Queue {
   readonly grants = new RateMeter();
   /** Created on first use. */
   private measured: Activity | undefined;
+  /** Its own counters for Prometheus, which only the oldest queues have. */
+  totals: QueueTotals | undefined = undefined;
   /** Number of the event that paused it, which may not be stored any more. 0: unknown. */
   pauseSeq = 0;
   /** Last fetch from it, in Unix milliseconds. 0: none since this node started. */

@@ -1,0 +1,15 @@
+// The gauges of faults that keep a node from opening its data. Such a node serves only the gauge of its fault.
+
+export const divergedGauge = {
+  name: "corvo_cluster_diverged",
+  help: "1 if this node has stopped because it holds committed entries that the leader lacks.",
+};
+
+export const damagedGauge = {
+  name: "corvo_cluster_damaged",
+  help: "1 from when this node finds that its data is damaged until it has a new copy from the leader.",
+};
+
+/** Returns the whole response to a scrape while the fault lasts. */
+export const raised = ({ name, help }: { name: string; help: string }): string =>
+  `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} 1\n`;
