@@ -1,6 +1,6 @@
 import { type ExecFileOptions, execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -45,6 +45,29 @@ export async function helm(context: TestContext): Promise<(...args: string[]) =>
 
 export const redisServer = (context: TestContext): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
+
+/**
+ * Finds `prometheus` or `promtool` on the PATH, or takes it from Debian's package. The package is only unpacked into the
+ * cache, because installing it would start a service. Without apt, the test is skipped.
+ */
+export async function prometheusProgram({ skip }: TestContext, name: "prometheus" | "promtool"): Promise<string> {
+  if (await works(name, "--version")) return name;
+  if (!(await works("apt-get", "--version"))) skip(`${name} is not on the PATH, and this system has no apt-get`);
+  const folder = await install("prometheus", async (into) => {
+    mkdirSync(into, { recursive: true });
+    // Newer releases of Debian have a separate package for promtool.
+    const download = async (): Promise<void> => {
+      const names = ["prometheus", ...((await works("apt-cache", "show", "promtool")) ? ["promtool"] : [])];
+      await run("apt-get", ["download", ...names], { cwd: into });
+    };
+    await download().catch(() => run("apt-get", ["update"]).then(download));
+    for (const file of readdirSync(into)) {
+      await run("dpkg-deb", ["--extract", file, "."], { cwd: into });
+      rmSync(join(into, file));
+    }
+  });
+  return join(folder, "usr/bin", name);
+}
 
 /** Finds a program on the PATH, or installs it from conda-forge with micromamba. Otherwise it skips the test. */
 async function findProgram({ skip }: TestContext, [name, probe]: string[], condaPackage: string): Promise<string> {

@@ -1,0 +1,1 @@
+../helm/corvo/files/alerts.yml
