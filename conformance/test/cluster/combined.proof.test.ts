@@ -12,12 +12,12 @@ import { RealTestbed } from "./real-testbed.js";
 beforeEach(cleanUpFromHere);
 
 const hasMachines = await canMakeMachines();
-const roundsPerCluster = 5;
+const roundsPerCluster = 8;
 /** A cluster mostly waits for its faults to end, so two run side by side. */
 const sideBySide = 2;
 
-async function onNewCluster<T>(work: (testbed: RealTestbed) => Promise<T>): Promise<T> {
-  const testbed = await RealTestbed.start(hasMachines);
+async function onNewCluster<T>(work: (testbed: RealTestbed) => Promise<T>, hasSearch = true): Promise<T> {
+  const testbed = await RealTestbed.start(hasMachines, hasSearch);
   return await work(testbed).catch((cause) => {
     throw new Error(`${cause.message}\n${testbed.logs}`, { cause: cause.cause });
   });
@@ -63,9 +63,14 @@ test("under two or three faults at once, a cluster keeps its jobs, or stops and 
   const tally = new Tally();
   await forEachSeed([], 1, async (seed) => {
     const cleanUp = cleanUpFromHere();
-    const runs = Array.from({ length: sideBySide }, (_, at) =>
-      onNewCluster((testbed) => tally.runRandomPlans(testbed, generator(sideBySide * seed + at), roundsPerCluster)),
-    );
+    const runs = Array.from({ length: sideBySide }, (_, at) => {
+      const number = sideBySide * seed + at;
+      // The search index holds no primary data and takes most of an idle node's time, so most clusters have none.
+      return onNewCluster(
+        (testbed) => tally.runRandomPlans(testbed, generator(number), roundsPerCluster),
+        number % 4 === 0,
+      );
+    });
     await Promise.allSettled(runs);
     await cleanUp();
     await Promise.all(runs);

@@ -73,8 +73,8 @@ export class RealTestbed implements Testbed {
     });
   }
 
-  static async start(hasMachines: boolean): Promise<RealTestbed> {
-    const commands = [...documented, fourthCommand].map((command) => `${command} ${small}`);
+  static async start(hasMachines: boolean, hasSearch: boolean): Promise<RealTestbed> {
+    const commands = [...documented, fourthCommand].map((command) => `${command} ${small} --read-view=${hasSearch}`);
     const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
     const nodes = all.slice(0, 3);
     await nodes[0].start();
