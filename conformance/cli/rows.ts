@@ -151,7 +151,11 @@ const admin: readonly CliRow[] = [
   {
     command: "budget list",
     cases: [
-      { line: "budget list", given: budget, out: /^SCOPE +TARGET +DAILY_USD +PER_JOB_USD +ON_EXCEED/ },
+      {
+        line: "budget list",
+        given: budget,
+        out: /^SCOPE +TARGET +DAILY_USD +PER_JOB_USD +ON_EXCEED\n(?![\s\S]*<nil>)/,
+      },
       { line: "budget list --output-json", given: budget, json: listWith({ target: "{queue}" }) },
     ],
   },

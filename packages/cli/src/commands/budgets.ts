@@ -46,13 +46,12 @@ export const budget: CommandGroup = {
       list: true,
       examples: ["corvo budget list", "corvo budget list -o wide", "corvo budget list -o json"],
       async run(session) {
-        const none = session.output === "wide" ? "-" : "<nil>"; // the narrow table is the one of Corvo v0.3
         printList<Budget>(session, await session.client.call("GET", "/api/v1/budgets"), {
           columns: [
             { title: "SCOPE", value: (row) => row.scope },
             { title: "TARGET", value: (row) => row.target },
-            { title: "DAILY_USD", value: (row) => row.daily_usd ?? none, right: true },
-            { title: "PER_JOB_USD", value: (row) => row.per_job_usd ?? none, right: true },
+            { title: "DAILY_USD", value: (row) => row.daily_usd ?? "-", right: true },
+            { title: "PER_JOB_USD", value: (row) => row.per_job_usd ?? "-", right: true },
             {
               title: "ON_EXCEED",
               value: (row) => row.on_exceed,
