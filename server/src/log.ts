@@ -82,7 +82,8 @@ function openOutput(level: (typeof levels)[number], format: "text" | "json"): Lo
       if (silent || process.stderr.writableLength > 1 << 20) return;
       let line = `time=${new Date().toISOString()} level=${of.toUpperCase()} msg=${quote(message)}`;
       for (const [key, value] of Object.entries(facts ?? {}))
-        line += ` ${key}=${quote(value instanceof Error ? (value.stack ?? value.message) : String(value))}`;
+        if (value !== undefined)
+          line += ` ${key}=${quote(value instanceof Error ? (value.stack ?? value.message) : String(value))}`;
       process.stderr.write(`${line}\n`);
     };
   };

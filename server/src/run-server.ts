@@ -11,7 +11,7 @@ import { openGroups } from "./group.js";
 import { whenAllIdle } from "./idle.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
-import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
+import { findClusters, leaveAll, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
 import { sumOver } from "./shards/shard.js";
 import { startReclaiming } from "./space/reclaimer.js";
@@ -180,7 +180,7 @@ export async function startServer(
     announceReady(listening, groups[0]);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
-      await Promise.all(memberships.map((one) => one.leave()));
+      await leaveAll(memberships, log);
       await closers.close();
     };
     const background = () => [

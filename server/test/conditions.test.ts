@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { serve } from "./harness.js";
+import { freePort } from "../../packages/bench/src/free-port.js";
+import { serve, temporaryDirectory } from "./harness.js";
 
-it("a fresh start and a full apply queue are logged in the runbook's words", async () => {
+it("a full apply queue is logged in the words of Corvo 0.3", async () => {
   const server = await serve({ "read-view": "false", "raft-max-pending": "16" });
   const logged = (text: string): boolean => server.lines.some((line) => line.includes(text));
-  expect(logged("recovery prep: no snapshot found; cleared local pebble state")).toBe(true);
   const enqueue = (): Promise<string> =>
     server.rpc.worker.enqueue({ queue: "a" }).then(
       () => "added",
@@ -14,5 +14,36 @@ it("a fresh start and a full apply queue are logged in the runbook's words", asy
   expect(answers).toContainEqual(expect.stringContaining("overloaded"));
   await server.advance(1000);
   expect(logged("raft apply overloaded")).toBe(true);
+  await server.stop();
+});
+
+const problems = (lines: string[]): string[] => lines.filter((line) => /^(warn|error) /.test(line));
+
+it("a first start and a restart log no warning, and no line once for each shard", async () => {
+  const single = await serve({ "read-view": "false" });
+  await single.advance(1000);
+  expect(problems(single.lines)).toEqual([]);
+  await single.stop();
+
+  const dir = temporaryDirectory();
+  const peerBind = `127.0.0.1:${await freePort(2)}`;
+  for (const expected of ["starting with an empty data directory", "data directory opened"]) {
+    const server = await serve({ "read-view": "false", "raft-shards": "2", "raft-bind": peerBind }, dir);
+    await server.stop();
+    const messages = server.lines.filter((line) => !line.startsWith("debug")).map((line) => line.split(/ \w+=/)[0]);
+    expect(messages).toContain(`info ${expected}`);
+    expect(messages).toEqual([...new Set(messages)]);
+  }
+});
+
+it("logs when the memory is full, and when there is room again", async () => {
+  const server = await serve({ "read-view": "false", "max-memory": "64MiB" });
+  const payload = "x".repeat(250_000);
+  while ((await server.rest.post("enqueue", { queue: "big", payload })).status === 201);
+  await server.advance(1000);
+  expect(problems(server.lines)).toEqual([expect.stringMatching(/^warn memory full.* limit_mib=64 .*--max-memory/)]);
+  await server.rest.post("queues/big/clear");
+  await server.advance(5000);
+  expect(server.lines).toContain("info memory is available again; accepting new jobs duration=5s");
   await server.stop();
 });

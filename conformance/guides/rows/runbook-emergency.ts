@@ -56,9 +56,14 @@ export const runbookEmergency: readonly GuideSection[] = [
       }),
       message("reclaim expired leases", "leases cannot be ended"),
       message("promote scheduled jobs", "scheduled jobs cannot be made pending"),
-      line(`"recovery prep: no snapshot found; cleared local pebble state"`, "a fresh start", async (reader) => {
-        expect(reader.main.lines.join("\n")).toContain("recovery prep: no snapshot found; cleared local pebble state");
-      }),
+      ours(
+        "Corvo does not use Pebble. A fresh start logs `starting with an empty data directory`",
+        `"recovery prep: no snapshot found; cleared local pebble state"`,
+        "a fresh start",
+        async (reader) => {
+          expect(reader.main.lines.join("\n")).toContain("starting with an empty data directory");
+        },
+      ),
     ],
   },
   {

@@ -36,6 +36,13 @@ beforeEach(async () => {
   await voting(nodes);
 });
 
+test("forming the cluster has logged no warning", () => {
+  // On an overloaded machine, nodes and disks really do stall, and the log is right to say so.
+  const ofStalls = /is unreachable|cannot reach a leader|lags behind|disk hangs|should not lead|cannot join/;
+  const warnings = nodes.flatMap(({ process }) => process.lines).filter((line) => /level=(WARN|ERROR)/.test(line));
+  expect(warnings.filter((line) => !ofStalls.test(line))).toEqual([]);
+});
+
 test("the audit log has a transfer, although the node that served it does not lead afterwards", async () => {
   const leader = await leaderOf(nodes);
   expect((await leader.rest.post("cluster/transfer")).status).toBe(200);
@@ -107,7 +114,7 @@ test("a leader that was paused and replaced answers nothing from its old state, 
 test("a leader that gets SIGTERM hands over, and tells the others when it returns with another Raft port", async () => {
   const moved = await leaderOf(nodes);
   expect(await moved.process.signal("SIGTERM")).toBe(0);
-  expect(moved.process.lines.join("\n")).toContain("handed leadership over");
+  expect(moved.process.lines.join("\n")).toMatch(/"handed leadership over" leader=node-\d/);
   const leader = await leaderOf(nodes.filter((node) => node !== moved));
   const port = await freePort();
   moved.command = moved.command.replace(/--raft-bind :\d+/, `--raft-bind :${port}`);

@@ -48,7 +48,7 @@ test("a peer port that is in use is named with its flag", async () => {
 
 test("a node that bootstraps a cluster says so once, and says how to join again when its data are damaged", async () => {
   const [dir, flags] = [temporaryDirectory(), await nodeFlags("first")];
-  const founds = /founds a cluster of its own.*--bootstrap=false and --join URL/;
+  const founds = /bootstraps a new cluster.*--bootstrap=false and --join URL/;
   const first = await serveInRealTime(flags, dir);
   expect(first.lines.join("\n")).toMatch(founds);
   await first.stop();

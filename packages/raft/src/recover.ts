@@ -106,7 +106,7 @@ async function baseOf({ log, snapshot, onLog }: ResolvedOptions): Promise<Base> 
     // cut from entries that the log had: the member has forgotten them, and perhaps its vote.
     const isNew = log.lastIndex === 0 && log.found.hardState === undefined;
     if (!isNew && snapshot.received !== true) throw new RecoveryError(`${why}: the log has lost committed entries`);
-    if (!isNew) onLog(2, `${why}: the snapshot was received and replaces the log`);
+    if (!isNew) onLog(1, `${why}: the snapshot was received and replaces the log`);
     await log.resetTo(index, term);
     return base;
   }

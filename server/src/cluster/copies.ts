@@ -92,7 +92,7 @@ export class Copies {
       if (address !== undefined) taken = await this.sendTo(to, address, index, frame);
     } catch (cause) {
       this.log.warn("a copy of the state has failed; it is tried again", {
-        member: to,
+        to: address,
         error: (cause as Error).message,
       });
     } finally {

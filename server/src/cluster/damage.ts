@@ -1,3 +1,7 @@
+import type { Log } from "../log.js";
+
+export const damageRunbook = "docs/runbook.md#a-node-is-damaged";
+
 /** Errors of files whose content is not what was written. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "ArchiveDamaged", "SnapshotDamaged", "RecoveryError"]);
 /** Files of a newer version, of another node, or in use: the data are intact, and the flags or the program are wrong. */
@@ -5,6 +9,10 @@ const intact =
   / is in use by |its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version|the directory belongs to|uses the backend|the data have /;
 /** What Raft's core says when the leader knows of entries that this member has acknowledged and does not have. */
 const logTooShort = /tocommit\(\d+\) is out of range/;
+
+export function logDamage(reason: string, log: Log): void {
+  log.error("the data of this node are damaged; it joins its cluster again", { reason, runbook: damageRunbook });
+}
 
 /** What is wrong with the data of this member, if other members can repair it. */
 export function damageIn(cause: unknown): string | undefined {

@@ -28,7 +28,8 @@ export async function waitIfDiverged(
         reason,
         ...(options.shards > 1 && { shard }),
         data_dir: options.dataDir,
-        hint: 'another node has lost data, and this directory may hold the only copy of acknowledged jobs. Keep it, and follow "A node has diverged" in docs/runbook.md',
+        hint: "another node has lost data, and this directory may hold the only copy of acknowledged jobs, so do not delete it",
+        runbook: "docs/runbook.md#a-node-has-diverged",
       });
       await sleepOrAbort(options.clock, reminderMs, signal);
     }

@@ -15,7 +15,11 @@ export interface MemberInGroup {
   voter: boolean;
   rejoining: boolean;
   isReachable: boolean;
-  /** It has reported that its state is not recent. */
+  /** This node has heard from it since this node started. */
+  wasHeard: boolean;
+  /** It has announced a clean stop, and has not connected since. */
+  hasStopped: boolean;
+  /** Its state is not recent. */
   isBehind: boolean;
   /** Nothing speaks against it as the leader. */
   mayLead: boolean;
@@ -28,7 +32,9 @@ export function groupFacts(membership: Membership): GroupFacts {
     voter,
     rejoining: rejoining === true,
     isReachable: isReachable(membership, id),
-    isBehind: reports.isBehind(id),
+    wasHeard: id === self.id || membership.peers.heardMs(id) > 0,
+    hasStopped: membership.stopped.has(id),
+    isBehind: id === self.id ? membership.isBehind : reports.isBehind(id),
     mayLead: (id === self.id ? health?.mayLead : health?.otherMayLead(id)) === true,
   }));
   return { hasPeers, receivesCopy, members, leader: membership.leader?.name };

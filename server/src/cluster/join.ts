@@ -17,6 +17,7 @@ import { answerProbes } from "./probe.js";
 /** So long a node tries to reach the cluster. */
 const patienceMs = 5 * 60_000;
 const nameTakenMsMax = 15_000;
+const startingMs = 30_000;
 const pauseMsFirst = 250;
 const pauseMsMax = 5000;
 const answerMsMax = 30_000;
@@ -59,6 +60,7 @@ export async function joinCluster(
   const key = randomBytes(32);
   const closePorts: (() => Promise<void>)[] = [];
   const untilMs = clock.monotonicMs() + patienceMs;
+  const logged = new Map<string, string>();
   try {
     for (let shard = 0; shard < options.shards; shard++)
       closePorts.push(await answerProbes(addressOfShard(joinHostPort(peerBind), shard), key));
@@ -71,7 +73,11 @@ export async function joinCluster(
         if (!(answer instanceof Error) && isFinal(answer, patienceMs - (untilMs - clock.monotonicMs())))
           throw new JoinRefused(`${target}: ${why}`);
         if (clock.monotonicMs() > untilMs) throw new JoinRefused(`${target}: ${why}; gave up after 5 minutes`);
-        log.warn("cannot join the cluster yet; trying again", { member: target, reason: why });
+        // Nodes that start at the same time have to wait for each other, so the first attempts are no problem.
+        const level = patienceMs - (untilMs - clock.monotonicMs()) < startingMs ? "info" : "warn";
+        if (logged.get(target) !== level + why)
+          log[level]("cannot join the cluster yet; trying again", { member: target, reason: why });
+        logged.set(target, level + why);
       }
       await sleepOrAbort(clock, pauseMs, signal);
     }

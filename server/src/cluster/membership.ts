@@ -53,6 +53,8 @@ export class Membership implements Cluster {
   private reopen: () => void = () => {};
   readonly elections = new Elections();
   readonly reports: NodeReports;
+  /** IDs of the members that have announced a clean stop, and have not connected since. */
+  readonly stopped = new Set<number>();
   /** True: it restarts in a moment with a copy of the state. A leader that knew of the copy could let it vote, and then miss its vote. */
   private isLeaving = false;
   readonly kept: KeptClusterFile;
@@ -145,7 +147,7 @@ export class Membership implements Cluster {
       },
       onGoodbye: (from, goodbye) => this.rejected(from, goodbye),
       onBadFrame: (from, error) =>
-        log.warn("a member has sent something wrong", { member: from, error: error.message }),
+        log.warn("another node has sent an invalid message", { node: this.nameOf(from), error: error.message }),
     });
     this.addresses = new Addresses({
       options,
@@ -234,14 +236,12 @@ export class Membership implements Cluster {
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
     readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
-      this.log.warn("a node with damaged data joins again", { node: name }),
+      this.log.info("accepted a damaged node back into the cluster, and sending it the data", { node: name }),
     );
     acceptChanges(this.http, this.known);
     this.follow();
     if (this.hasPeers || this.options.cluster.peerPortGiven) {
-      const address = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
-      this.listensOn = address;
-      this.log.info("listening for other nodes", { bind: address, advertise: this.self.peerAddress });
+      this.listensOn = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
     }
     this.watch = new Watch(this.options.clock, raft, this.peers, this.options.cluster.timing.electionTimeoutMs);
     if (this.hasPeers)
@@ -328,18 +328,23 @@ export class Membership implements Cluster {
     return (await this.opened?.raft.readIndex(timeoutMs)) !== undefined;
   }
 
-  /** Before this node stops: another one becomes the leader, if there is one. Until it has taken over, this one goes on. */
-  async leave(): Promise<void> {
-    if (!this.hasPeers || !this.leads) return;
-    const taken = await this.members.handOver();
-    const facts = { leader: this.leader?.name };
-    if (taken) this.log.info("handed leadership over", facts);
-    else this.log.warn("no other node took leadership over; the cluster elects one when this node has stopped");
+  /**
+   * Call it on the leader before it stops: another node takes over, and until then this one continues. Returns the name of the new
+   * leader, or undefined if no node took over.
+   */
+  async leave(): Promise<string | undefined> {
+    if (!(await this.members.handOver())) return undefined;
+    // This node steps down when the election starts, and learns the result a moment later.
+    return (await this.members.whenLeader(this.options.cluster.timing.electionTimeoutMs))?.name;
+  }
+
+  private nameOf(id: number | undefined): string | undefined {
+    return this.known?.all().find((member) => member.id === id)?.name ?? id?.toString();
   }
 
   /** This node should not lead any more. */
   private resign(to: number, reason: string): void {
-    const name = this.members.all().find(({ id }) => id === to)?.name;
+    const name = this.nameOf(to);
     this.log.warn("this node should not lead; handing leadership over", { to: name, reason });
     detach("handing leadership over", this.members.handOver(name));
   }
@@ -384,6 +389,7 @@ export class Membership implements Cluster {
 
   /** A member has connected. */
   private greeted(hello: PeerHello): void {
+    this.stopped.delete(Number(hello.sender));
     this.leaseTimes.consider(hello.electionTimeoutMs);
     try {
       this.acknowledgements?.assertHeld(hello.acknowledged);
@@ -401,14 +407,17 @@ export class Membership implements Cluster {
     this.kept.noteMembers(all).catch(failed);
     if (this.formerDeleted || !all.some(({ id, voter }) => voter && id === this.self.id)) return;
     this.formerDeleted = true;
-    deleteFormerData(this.options.dataDir, this.log).catch(failed);
+    deleteFormerData(this.options.dataDir, this.options.clock.nowMs(), this.log).catch(failed);
   }
 
   private rejected(from: number | undefined, { reason, message }: PeerGoodbye): void {
-    if (reason === Reason.STOPPING) return;
+    if (reason === Reason.STOPPING) {
+      if (from !== undefined) this.stopped.add(from);
+      return;
+    }
     if (reason === Reason.TOO_OLD) return this.onFatal(new ProgramTooOld(message));
     if (reason !== Reason.REMOVED)
-      return this.log.warn("a member rejects this node", { member: from, reason: message });
+      return this.log.warn("another node rejects this node", { node: this.nameOf(from), reason: message });
     if (this.mender.replaced()) return;
     // It leaves the groups of all shards, that of the first one last.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });

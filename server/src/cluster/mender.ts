@@ -3,7 +3,7 @@ import { Diverged } from "@corvo/raft";
 import type { MemberFacts } from "@corvo/replica";
 import type { Log } from "../log.js";
 import type { ClusterFile, KeptClusterFile } from "./cluster-file.js";
-import { damageIn } from "./damage.js";
+import { damageIn, damageRunbook, logDamage } from "./damage.js";
 import type { Membership } from "./membership.js";
 import { randomMemberId } from "./new-member.js";
 import { askToRejoin } from "./readmit.js";
@@ -48,7 +48,7 @@ export class Mender {
     }
     const reason = this.membership.hasPeers ? damageIn(cause) : undefined;
     if (reason === undefined) return false;
-    this.log.error("the data of this node are damaged; it joins its cluster again", { reason });
+    logDamage(reason, this.log);
     this.hasStopped = true;
     this.joinAgain(reason);
     return true;
@@ -63,6 +63,7 @@ export class Mender {
     this.asks = true;
     this.log.error("finished jobs on this node are damaged; it joins its cluster again when the leader accepts", {
       reason,
+      runbook: damageRunbook,
       ...(rejoinsTooOften(this.file.content, this.clock.nowMs()) && {
         waits: "this is the third time within an hour; check disk and memory",
       }),

@@ -161,12 +161,22 @@ export class NodeReports {
   /** The same about this node. Call it regularly, because it also measures. */
   ofSelf(appliedIndex: number, nowMs: number): NodeFacts {
     this.ownPace.seen(appliedIndex, nowMs);
-    if (nowMs - this.disk.atMs > diskEveryMs) detach("measuring the free disk space", this.readDisk(nowMs));
+    this.refreshDisk(nowMs);
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
     const syncP99Us = BigInt(Math.round(this.syncTimes.p99(this.clock.monotonicMs()) * 1000));
     return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
+  }
+
+  /** The latest measurement of the data disk, which is repeated every 10 s. Both numbers are 0 before the first one. */
+  diskSpace(): { freeBytes: number; totalBytes: number } {
+    this.refreshDisk(this.clock.nowMs());
+    return { freeBytes: Number(this.disk.freeBytes), totalBytes: Number(this.disk.bytes) };
+  }
+
+  private refreshDisk(nowMs: number): void {
+    if (nowMs - this.disk.atMs > diskEveryMs) detach("measuring the free disk space", this.readDisk(nowMs));
   }
 
   private async readDisk(nowMs: number): Promise<void> {

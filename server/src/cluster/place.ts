@@ -12,7 +12,7 @@ import { machineStart } from "../startup/log-end.js";
 import type { ServerOptions } from "../startup/options.js";
 import { waitToBeAdded } from "./adopt.js";
 import { type ClusterFile, isKeyReplaced, readClusterFile, writeClusterFile } from "./cluster-file.js";
-import { damageIn } from "./damage.js";
+import { damageIn, logDamage } from "./damage.js";
 import { discover, placesOf } from "./discover.js";
 import { joinCluster } from "./join.js";
 import { findFormerCluster } from "./lost-founder.js";
@@ -101,7 +101,7 @@ export async function mendAtStart(cause: unknown, { dataDir }: ServerOptions, lo
   if (reason === undefined) return false;
   const known = await readClusterFile(dataDir);
   if (known === undefined || (known.others ?? []).length === 0) return false;
-  log.error("the data of this node are damaged; it joins its cluster again", { reason });
+  logDamage(reason, log);
   const rejoin = { member: randomMemberId(), hidden: false, ...known.rejoin, reason };
   await writeClusterFile(dataDir, { ...known, rejoin });
   return true;
@@ -167,8 +167,8 @@ export async function openMembership(
   if (!file.others?.length && isKeyReplaced(options.cluster.keys, file)) opened.key = "";
   if (!file.hasData || file.unsynced !== opened.unsynced || file.key !== opened.key)
     await writeClusterFile(options.dataDir, opened);
-  if (known === undefined) {
-    log.info("this node founds a cluster of its own", {
+  if (known === undefined && stores.identity.shard === 0) {
+    log.info("this node bootstraps a new cluster", {
       cluster_id: file.clusterId,
       hint: "if it was to join another one: start it with an empty data directory, --bootstrap=false and --join URL",
     });

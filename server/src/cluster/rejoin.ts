@@ -2,10 +2,12 @@ import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
+import { durationText } from "../conditions/condition-log.js";
 import { isDataFile } from "../data-files.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { type ClusterFile, clusterFileNames, type Rejoin, writeClusterFile } from "./cluster-file.js";
+import { damageRunbook } from "./damage.js";
 import { defaultClientUrl, programOf } from "./new-member.js";
 import { PeerHttp } from "./peer-http.js";
 import { askToRejoin, type RejoinAnswer, type RejoinRequest } from "./readmit.js";
@@ -19,7 +21,7 @@ const pauseMsMax = 2000;
 const sameReasonMs = 60_000;
 
 /** Old data are kept here until the member votes again. */
-const formerData = /^before-\d{8}T\d{9}Z$/;
+const formerData = /^before-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z$/;
 
 /** Whether one more would be for a person. */
 export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">, nowMs: number): boolean =>
@@ -54,7 +56,7 @@ export async function joinAgain(
   const { rejoin: _, hasData: __, unsynced: ___, ...rest } = known;
   const file = { ...rest, member: rejoin.member, rejoinedMs: [...rejoinedMs, options.clock.nowMs()] };
   await writeClusterFile(options.dataDir, file);
-  log.warn("joined the cluster again; the leader sends the data", { reason: rejoin.reason, moved_to });
+  log.info("joined the cluster again; the leader sends the data", { reason: rejoin.reason, moved_to });
   return file;
 }
 
@@ -77,7 +79,10 @@ async function accepted(
       if (answer.final) throw new RejoinRefused(answer.reason);
       if (answer.reason !== said.why || clock.monotonicMs() - said.ms > sameReasonMs) {
         said = { why: answer.reason, ms: clock.monotonicMs() };
-        log.warn("this node keeps its damaged data until the leader lets it join again", { waits: said.why });
+        log.warn("this node keeps its damaged data until the leader lets it join again", {
+          waits: said.why,
+          runbook: damageRunbook,
+        });
       }
       await sleepOrAbort(clock, pauseMs, signal);
     }
@@ -113,10 +118,11 @@ export async function setAside(dataDir: string, nowMs: number): Promise<string> 
 }
 
 /** This member votes again: its old data is not needed any more. */
-export async function deleteFormerData(dataDir: string, log: Log): Promise<void> {
+export async function deleteFormerData(dataDir: string, nowMs: number, log: Log): Promise<void> {
   const root = resolve(dataDir);
   for (const name of (await readdir(root)).filter((one) => formerData.test(one))) {
     await rm(join(root, name), { recursive: true, force: true });
-    log.info("this node votes again; its damaged data are deleted", { deleted: join(root, name) });
+    const duration = durationText(nowMs - Date.parse(name.replace(formerData, "$1-$2-$3:$4:$5.$6Z")));
+    log.info("this node is repaired and votes again", { deleted: join(root, name), duration });
   }
 }

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { ReasonCode } from "@corvo/engine";
+import { type QueueActivity, ReasonCode } from "@corvo/engine";
 import type { AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
@@ -59,8 +59,14 @@ function storage({ replica }: Group, call: Call): Item[] {
   return refusal === undefined ? [] : [{ kind: "storage", message: `new jobs are rejected: ${refusal.message}` }];
 }
 
-function noWorker({ name, pending, oldestPendingMs, why }: QueueRow, nowMs: number): Item[] {
-  if (why?.code !== ReasonCode.noWorker || oldestPendingMs > nowMs - waitedMs) return [];
+/** Whether ready jobs have waited for a while in a queue from which no worker fetches. */
+export function lacksWorker({ oldestPendingMs, why }: QueueActivity, nowMs: number): boolean {
+  return why?.code === ReasonCode.noWorker && oldestPendingMs <= nowMs - waitedMs;
+}
+
+function noWorker(queue: QueueRow, nowMs: number): Item[] {
+  const { name, pending, why } = queue;
+  if (why === undefined || !lacksWorker(queue, nowMs)) return [];
   const jobs = BigInt(pending);
   return [
     { kind: "no_worker", name, message: why.message, since: timestamp(why.atMs ?? 0), jobs, why: reasonMessage(why) },

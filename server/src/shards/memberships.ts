@@ -60,6 +60,18 @@ async function supplement(options: ServerOptions, shard: number): Promise<void> 
   }
 }
 
+/** Call it before this node stops. It hands the shards that it leads to other nodes. */
+export async function leaveAll(memberships: readonly Membership[], log: Log): Promise<void> {
+  const led = memberships.filter(({ hasPeers, leads }) => hasPeers && leads);
+  if (led.length === 0) return;
+  const leaders = await Promise.all(led.map((one) => one.leave()));
+  if (leaders.includes(undefined))
+    log.info(
+      "stopping before another node has taken over as leader; the remaining nodes elect one if they are a majority",
+    );
+  else log.info("handed leadership over", { leader: [...new Set(leaders)].join(",") });
+}
+
 /** Resolves when all shards are ready for clients. Rejects with MustReopen if this node must start again first. */
 export async function whenReady(memberships: readonly Membership[]): Promise<void> {
   const reopened = whenMustReopen(memberships).then(() => {

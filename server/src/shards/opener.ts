@@ -33,7 +33,8 @@ export interface Belonging {
 /** Opens, starts and closes one shard. */
 export class ShardOpener {
   private readonly closers = new Closers();
-  private stores: Storage | undefined;
+  /** Undefined before `open`. */
+  stores: Storage | undefined;
   private membership: Membership | undefined;
   private isSpaceShort = false;
   private firstLevel = (): number => 1;
@@ -56,7 +57,7 @@ export class ShardOpener {
   async open({ member, clusterId, key }: Belonging): Promise<void> {
     const { shard, options, log, onFatal } = this.around;
     const damaged = (cause: Error): void => this.membership?.mender.archiveDamaged(cause);
-    this.isSpaceShort = await dropViewIfShort(options, log);
+    this.isSpaceShort = await dropViewIfShort(options, shard === 0 ? log : undefined);
     const stores = await openStoresOfShard(options, { shard, clusterId }, log, onFatal, member?.known, damaged);
     this.stores = stores;
     this.closers.add({ close: () => closeStores(stores) });

@@ -7,11 +7,10 @@ import { BulkRunner } from "../bulk/runner.js";
 import type { Membership } from "../cluster/membership.js";
 import { CommandRelay } from "../cluster/relay.js";
 import type { Log } from "../log.js";
-import { diskCheck } from "../startup/disk-check.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
 
-const diskCheckMs = 1000;
+const refillMs = 1000;
 
 /** Adds up a number over the shards, or over anything else of which each shard has one. */
 export function sumOver<T>(parts: readonly T[], read: (part: T) => number): number {
@@ -55,7 +54,7 @@ export class Shard {
   private readonly clock: Clock;
   /** It is created when the first bulk task may have to run. */
   bulk: BulkRunner | undefined;
-  private readonly stopDiskCheck: () => void;
+  private readonly stopRefilling: () => void;
 
   constructor(
     readonly stores: Storage,
@@ -71,7 +70,9 @@ export class Shard {
     this.relay = new CommandRelay(replica, membership);
     this.log = log;
     this.clock = options.clock;
-    this.stopDiskCheck = repeat(options.clock, diskCheckMs, diskCheck(stores, log));
+    this.stopRefilling = repeat(options.clock, refillMs, () => {
+      stores.space.refill().catch((cause: Error) => log.warn("cannot fill the disk reserve", { error: cause.message }));
+    });
   }
 
   get number(): number {
@@ -130,6 +131,6 @@ export class Shard {
 
   close(): void {
     this.bulk?.stop();
-    this.stopDiskCheck();
+    this.stopRefilling();
   }
 }

@@ -2,7 +2,15 @@ import { expect, test } from "vitest";
 import type { MemberInGroup } from "../cluster/group-facts.js";
 import { nextMove } from "./spread.js";
 
-const healthy = { voter: true, rejoining: false, isReachable: true, isBehind: false, mayLead: true };
+const healthy = {
+  voter: true,
+  rejoining: false,
+  isReachable: true,
+  wasHeard: true,
+  hasStopped: false,
+  isBehind: false,
+  mayLead: true,
+};
 
 /** Makes all moves on the nodes a, b and c. `leaders` has one letter for each shard, and c has `fault` in the last one. */
 function spread(leaders: string, fault: Partial<MemberInGroup> = {}): string {

@@ -50,7 +50,7 @@ class Reclaimer {
   private rebuildAfterMs = 0;
 
   constructor(
-    private readonly group: Pick<Group, "shard" | "options" | "clock">,
+    private readonly group: Pick<Group, "shard" | "shards" | "options" | "clock">,
     private readonly retention: Retention,
   ) {}
 
@@ -86,9 +86,10 @@ class Reclaimer {
   private async dropIndex(): Promise<void> {
     const { view, log } = this.group.shard;
     if (view === undefined || view.isSuspended) return;
+    const isFirst = !this.group.shards.some((one) => one.view?.isSuspended);
     await view.suspend();
     this.rebuildAfterMs = this.group.clock.monotonicMs() + rebuildPauseMs;
-    log.warn(indexDeletedMessage);
+    if (isFirst) log.warn(indexDeletedMessage);
   }
 
   private restoreIndex(spare: number): void {

@@ -1,6 +1,9 @@
 import type { AddressInfo } from "node:net";
+import { resolve } from "node:path";
+import type { Storage } from "@corvo/storage";
 import type { Group, SharedParts } from "../group.js";
 import type { Log } from "../log.js";
+import type { Shards } from "../shards/open.js";
 import { serverVersion } from "../version.js";
 import type { Listening } from "./listen.js";
 import { saferNode } from "./node-version.js";
@@ -26,18 +29,42 @@ export function announceStart(options: ServerOptions, log: Log): void {
     log.warn("responses do not wait for the disk; a power failure loses the last writes", { flag: "--durable=false" });
 }
 
+/** Logs what the start has found in the data directory. `stores` has the files of each shard. */
+export function announceData(stores: readonly Storage[], { dataDir }: ServerOptions, log: Log): void {
+  const fresh = stores.every(({ found }) => found.fresh);
+  const logs = stores.map(({ found }) => found.log);
+  log.info(fresh ? "starting with an empty data directory" : "data directory opened", {
+    data_dir: resolve(dataDir),
+    cluster_id: stores[0].identity.clusterId,
+    ...(!fresh && {
+      first_index: logs.map(({ firstIndex }) => firstIndex).join(","),
+      last_index: logs.map(({ lastIndex }) => lastIndex).join(","),
+      clean_stop: logs.every(({ sealed }) => sealed),
+    }),
+  });
+}
+
+export function announcePeerPorts(shards: Shards, log: Log): void {
+  const bind = peerPorts(shards);
+  if (bind !== "") log.info("listening for other nodes", { bind, advertise: shards[0].membership?.self.peerAddress });
+}
+
+const peerPorts = (shards: Shards): string => shards.flatMap(({ membership }) => membership?.listensOn ?? []).join(",");
+
 /** Logs the ready line, which lists every port that the server listens on. */
-export function announceReady({ address, streamAddresses }: Listening, { guard, shards, options, log }: Group): void {
+export function announceReady({ address, streamAddresses }: Listening, group: Group): void {
+  const { guard, shards, membership, options, log } = group;
   // A node that still waits for its copy of the state does not know the keys yet.
-  if (guard.directory.open && !shards[0].membership?.receivesCopy)
+  if (guard.directory.open && !membership?.receivesCopy)
     warnUnauthenticated([address, ...streamAddresses.values()], options, log);
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)
     log.warn("the admin password is easy to guess", { hint: `use ${passwordLengthMin} characters or more` });
-  const peers = shards.flatMap(({ membership }) => membership?.listensOn ?? []);
+  const peers = peerPorts(shards);
   log.info("corvo server ready", {
     bind: hostAndPort(address),
     url: urlOf(address, options),
-    ...(peers.length > 0 && { peer_ports: peers.join(",") }),
+    ...(membership?.hasPeers && membership.leader && { leader: membership.leader.name }),
+    ...(peers !== "" && { peer_ports: peers }),
     ...Object.fromEntries([...streamAddresses].map(([name, one]) => [name, hostAndPort(one)])),
   });
 }
@@ -70,7 +97,7 @@ function isEverywhere({ address }: AddressInfo): boolean {
 function warnUnauthenticated(addresses: readonly AddressInfo[], { insecureOpen }: ServerOptions, log: Log): void {
   const hint = "corvo keys create admin --role admin; from then on every call needs the key";
   if (!insecureOpen)
-    return log.warn("no key and no admin password: only programs on this machine have access, as admin", { hint });
+    return log.info("authentication is off: local clients have admin access, and remote clients are blocked", { hint });
   const hosts = new Set(addresses.map(({ address }) => address));
   const line = "*".repeat(72);
   log.warn(line);

@@ -75,11 +75,6 @@ export async function startReplica(
   });
   // Other shards and the search index may take long to open. Leases wait until the server listens.
   opened.replica.pauses.isReachable = () => false;
-  // The message of the runbook, for which operators search.
-  if (opened.restoredFrom === undefined)
-    log.info("recovery prep: no snapshot found; cleared local pebble state before raft replay", {
-      meaning: stores.found.fresh ? "a new server, nothing to recover" : "the whole log is replayed",
-    });
   await membership?.begin(opened, stores.archive);
   if (!membership?.hasPeers) await opened.replica.whenServing();
   return opened;

@@ -45,7 +45,7 @@ export async function closeStores(stores: Storage): Promise<void> {
 }
 
 /**
- * Creates missing files, and logs the state. Rejects with an error for people if the server cannot use the directory.
+ * Creates missing files, and logs what was lost. Rejects with an error for people if the server cannot use the directory.
  */
 async function openFiles(
   options: ServerOptions,
@@ -74,15 +74,7 @@ async function openFiles(
     onFailure,
     onArchiveDamaged,
   });
-  const { fresh } = storage.found;
-  const { firstIndex, lastIndex, sealed, cut, lostEnd } = storage.found.log;
-  log.info(fresh ? "data directory created" : "data directory opened", {
-    data_dir: root,
-    cluster_id: storage.identity.clusterId,
-    first_index: firstIndex,
-    last_index: lastIndex,
-    ...(!fresh && { clean_stop: sealed }),
-  });
+  const { lastIndex, cut, lostEnd } = storage.found.log;
   if (lostEnd !== undefined)
     log.warn(
       `continuing without the end of the log; entries after ${lastIndex} are lost and may have been acknowledged`,

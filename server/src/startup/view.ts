@@ -11,11 +11,11 @@ const intervalMs = 100;
 
 const directoryOf = ({ dataDir }: ServerOptions): string => resolve(dataDir, "view");
 
-/** Deletes the read view if disk space is short, before the start needs any. Returns whether it is short. */
-export async function dropViewIfShort(options: ServerOptions, log: Log): Promise<boolean> {
+/** Deletes the read view if disk space is short, before the start needs any. Returns whether it is short. All shards share the disk, so only one passes a log. */
+export async function dropViewIfShort(options: ServerOptions, log?: Log): Promise<boolean> {
   if ((await spareBytes(options)) >= 0) return false;
   removeViews(directoryOf(options));
-  if (options.readView) log.warn(indexDeletedMessage);
+  if (options.readView) log?.warn(indexDeletedMessage);
   return true;
 }
 
