@@ -46,6 +46,8 @@ export interface CallOptions {
   signal?: AbortSignal;
 }
 
+const probeMsMax = 3000;
+
 /** The way to one server. */
 type Lane = Pick<typeof http, "request"> & { base: URL; agent: http.Agent };
 
@@ -103,10 +105,17 @@ export class Client {
   }
 
   /** A search: a POST that changes nothing, so it is also sent during a dry run. */
-  async search(path: string, body: string): Promise<Answer> {
-    const answer = await this.exchangeWithAny("POST", path, { body }, undefined);
+  async search(path: string, body: string, headers?: CallOptions["headers"]): Promise<Answer> {
+    const answer = await this.exchangeWithAny("POST", path, { body, headers }, undefined);
     if (answer === undefined) throw new Error("the request was aborted because it had no timeout");
     return answer;
+  }
+
+  /** Asks one node of the cluster, which need not be among the servers of this client. It sends no credential. */
+  async probe(server: string, path: string): Promise<Answer> {
+    const timeoutMs = Math.min(this.options.timeoutMs, probeMsMax);
+    const client = new Client({ ...this.options, servers: [server], timeoutMs });
+    return await client.call("GET", path, { anonymous: true }).finally(() => client.close());
   }
 
   /**

@@ -9,11 +9,17 @@ beforeEach(() => {
   server.reset();
   server.on("GET /api/v1/metrics", 200, "corvo_log_sync_seconds_sum 0.5\ncorvo_log_sync_seconds_count 100\n");
   server.on("GET /api/v1/info", 200, { server_version: "0.0.3" });
+  server.on("POST /api/v1/live", 200, { state: {} });
+});
+/** A machine on which `corvo verify` finds these problems. */
+const verifying = (...problems: object[]): Surroundings => ({
+  load: { ...wellMachine.load, storage: async () => ({ verifyDataDirectory: async () => ({ problems }) as never }) },
 });
 const corvo = (line: string, around: Surroundings = {}) =>
   runCli(shellWords(line), {
     nowMs: Date.now,
     ...wellMachine,
+    ...verifying(),
     ...around,
     env: { CORVO_SERVER: server.url, ...around.env },
   });
@@ -27,10 +33,11 @@ ok    version   server 0.0.3, this program 0.0.0
 ok    clock     this machine's and the server's agree
 ok    access    signed in as ada (operator) in namespace acme
 ok    cluster   healthy, node-1 leads, 1,251 live jobs
+ok    queues    no queue needs attention
 ok    disk      a sync of the server's log takes 5.0 ms on average
 ok    program   Node 22.1.0
 ok    settings  the environment is valid for corvo server
-ok    data      no server runs on /data; check its files: corvo verify /data
+ok    data      no server runs on /data, and its files are intact
 ok    room      50.0 GiB of 100.0 GiB are free at /data
 `,
   );
@@ -61,9 +68,76 @@ test("doctor and status go on with the next server, and name the node that is go
   ];
   server.on("GET /api/v1/cluster/status", 200, { status: "degraded", leader_id: "node-2", nodes });
   const { code, out } = await corvo("doctor", { env, files: { "/data/shards.json": "" } });
-  expect(out).toContain("no answer from node-1\n");
-  expect(out).toContain("check its files: corvo verify /data");
-  expect(code).toBe(0);
+  expect(out).toContain("node-1 does not answer\n");
+  expect(out).toContain("no server runs on /data, and its files are intact");
+  expect(code).toBe(1);
+});
+
+test("without a majority, it names the missing nodes, and sends no request that waits for a leader", async () => {
+  const nodes = [
+    { id: "a", voter: true, reachable: true },
+    { id: "b", voter: true, reachable: false, client_url: "http://127.0.0.1:1" },
+    { id: "c", voter: true, reachable: false },
+  ];
+  server.on("GET /api/v1/cluster/status", 200, { status: "no_leader", node_id: "a", leader_id: "", nodes });
+  const { code, out } = await corvo("doctor");
+  expect(out).toMatch(
+    /fail +cluster .*a reaches 1 of 3 voters\n.*bring back b or c.*\n +see docs\/runbook.md#no-leader\n/,
+  );
+  expect(out).toMatch(/fail +node +b does not answer/);
+  expect(server.seen.map(({ path }) => path)).toEqual(["/api/v1/cluster/status", "/healthz"]);
+  expect(code).toBe(1);
+});
+
+test.each([
+  ["starting", "the data of this node are damaged; it waits for the leader", /node +b has damaged data/],
+  [
+    "starting",
+    "this node has stopped, because it holds committed entries that the leader lacks",
+    /node +b has diverged/,
+  ],
+  ["read_only", "the data disk is full; new jobs are rejected", /disk +b: the data disk is full.*\n.*corvo purge/],
+  ["read_only", "the memory limit for live jobs is reached", /memory +b: the memory limit.*\n.*--max-memory/],
+])("it asks another node, without the key, and explains %s: %s", async (status, reason, explanation) => {
+  const nodes = [{ id: "b", voter: true, reachable: status !== "starting", client_url: server.url }];
+  server.on("GET /api/v1/cluster/status", 200, { node_id: "a", leader_id: "a", nodes });
+  server.on("GET /healthz", 200, { status, reason });
+  const { code, out } = await corvo("doctor --api-key secret");
+  expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(explanation) });
+  expect(server.seen.find(({ path }) => path === "/healthz")?.headers).not.toHaveProperty("x-api-key");
+});
+
+test("it explains why the node that it asks does not serve", async () => {
+  const error = "this node has stopped, because it holds committed entries that the leader lacks; try again";
+  server.on("GET /api/v1/cluster/status", 503, { error, code: "UNAVAILABLE" });
+  expect(await corvo("doctor")).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/has diverged.*\n +do not delete/),
+  });
+});
+
+test("if no server serves, it explains each of them", async () => {
+  const starting = { error: "the node is starting", code: "UNAVAILABLE" };
+  server.on("GET /api/v1/cluster/status", 503, starting).on("GET /readyz", 503, starting);
+  const { code, out } = await corvo("doctor", { env: { CORVO_SERVER: `${server.url},http://127.0.0.1:1` } });
+  expect(out).toMatch(/fail +server .*: the node is starting\n.*\nfail +server +cannot reach http:..127.0.0.1:1 /);
+  expect(code).toBe(1);
+});
+
+test("it checks the directory of each node in data/node-N, and says why a node does not start", async () => {
+  const files = { "/data/node-1/identity": "", "/data/node-2/shards.json": "" };
+  const torn = { path: "log/1", what: "a torn last record", lost: "nothing that was acknowledged" };
+  const well = await corvo("doctor", { files, ...verifying(torn) });
+  expect(well.out).not.toMatch(/^(warn|fail)/m);
+  expect(well.out).toContain("no server runs on /data/node-2, and its files are intact");
+
+  const { code, out } = await corvo("doctor", {
+    files: { ...files, "/data/node-2/shard-01/cluster.json": '{ "diverged": "entry 7" }' },
+    ...verifying({ path: "log/1", what: "the checksum is wrong", lost: "entries 5 to 9" }),
+  });
+  expect(out).toMatch(/fail +data .*\/data\/node-1, and its files are damaged: log\/1: the checksum is wrong/);
+  expect(out).toMatch(/fail +node +the node in \/data\/node-2 has diverged/);
+  expect(code).toBe(1);
 });
 
 test("a data directory that a server has locked", async () => {
@@ -82,7 +156,12 @@ test("what is wrong is told with what to do; the exit code says whether somethin
     namespace: "default",
     open: true,
   });
-  server.on("GET /api/v1/cluster/status", 200, { status: "read_only", leader_id: "node-1", raft_nosync: true });
+  server.on("GET /api/v1/cluster/status", 200, {
+    status: "read_only",
+    node_id: "node-1",
+    leader_id: "node-1",
+    raft_nosync: true,
+  });
   server.on("GET /api/v1/metrics", 200, "corvo_log_sync_seconds_sum 9\ncorvo_log_sync_seconds_count 100\n");
   const sick = await corvo("doctor --data-dir /data -q", {
     nowMs: () => Date.now() + 3_600_000,
@@ -97,7 +176,7 @@ test("what is wrong is told with what to do; the exit code says whether somethin
     "warn  version     the server is 0.3.0, this program 0.0.0",
     expect.stringMatching(/^warn {2}clock {7}the server's clock is (59m|60m) behind this machine's$/),
     "warn  access      no key exists yet: every caller that the server admits is admin",
-    "fail  cluster     the server's disk is full: new jobs are refused",
+    "fail  cluster     new jobs are rejected, because the disk or the memory of node-1 is full; node-1 leads, 0 live jobs",
     "warn  durability  responses do not wait for the disk; a power failure loses the last writes",
     "warn  disk        a sync of the server's log takes 90 ms on average",
     "fail  data        /data cannot be written to by this user",

@@ -67,6 +67,8 @@ export interface Machine {
   version: string;
   /** File system of a directory. Undefined: the directory does not exist. */
   room(path: string): Promise<WriteSpace | undefined>;
+  /** The names of the files and directories in a directory. Empty if it cannot be read. */
+  namesIn(path: string): Promise<string[]>;
   /** The process that uses a data directory, for example `process 12`. Undefined: none. */
   userOf(dataDirectory: string): Promise<string | undefined>;
 }

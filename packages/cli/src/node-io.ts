@@ -6,6 +6,7 @@ import {
   mkdir,
   mkdtemp,
   open,
+  readdir,
   readFile,
   rename,
   rm,
@@ -111,6 +112,7 @@ const machine: Machine = {
     );
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, writable, kind: kinds[type] ?? "disk" };
   },
+  namesIn: (path) => readdir(path).catch(() => []),
   async userOf(dataDirectory) {
     const { userOfDirectory } = await load("storage", () => import("@corvo/storage"));
     return userOfDirectory(dataDirectory);

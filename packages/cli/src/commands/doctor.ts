@@ -9,7 +9,7 @@ import { built } from "./version.js";
 export const doctor: CommandSpec = {
   name: "doctor",
   group: "Server",
-  summary: "check server, version, access, clock, disk and settings, and suggest fixes",
+  summary: "find out what is wrong with the cluster, its queues or this machine, and what to do",
   client: true,
   examples: [
     "corvo doctor",
@@ -23,7 +23,10 @@ export const doctor: CommandSpec = {
     },
     { flags: "--config <file>", description: "settings of corvo server to check (CORVO_CONFIG)" },
   ],
-  notes: ["Changes nothing. Exit codes: 0 no failures (maybe warnings), 1 failures, 6 the server is not reachable."],
+  notes: [
+    "It changes nothing, and also works while the cluster has no leader. If a node does not start, run it on that node's machine: it then reads all files of the data directory, and the node cannot start until that is done.",
+    "Exit codes: 0 no failures (maybe warnings), 1 failures, 6 the server is not reachable.",
+  ],
   async run(session, _args, flags) {
     const { findings: ofServer, reached } = await serverChecks(session, built.version);
     const ofMachine = await machineChecks(session, { dataDir: text(flags, "dataDir"), config: text(flags, "config") });
@@ -42,9 +45,10 @@ function print(session: Session, findings: readonly Finding[]): void {
   const c = session.colors;
   const paints = { ok: c.green, warn: c.yellow, fail: c.red };
   const width = Math.max(...findings.map((one) => one.check.length));
-  for (const { check, status, message, advice } of findings) {
+  for (const { check, status, message, advice, runbook } of findings) {
     if (session.quiet && status === "ok") continue;
     session.line(`${paints[status](status.padEnd(4))}  ${check.padEnd(width)}  ${message}`);
-    if (advice) session.line(`${" ".repeat(width + 8)}${c.cyan(advice)}`);
+    for (const line of [advice, runbook && `see ${runbook}`])
+      if (line) session.line(`${" ".repeat(width + 8)}${c.cyan(line)}`);
   }
 }

@@ -1,3 +1,5 @@
+import { byteText } from "../byte-text.js";
+
 /** Result of one check of `corvo doctor`. */
 export interface Finding {
   /** What was checked, in one word. */
@@ -7,18 +9,39 @@ export interface Finding {
   message: string;
   /** How to fix it. */
   advice?: string;
+  /** The section of the runbook that has the details. */
+  runbook?: string;
 }
 
 export const ok = (check: string, message: string): Finding => ({ check, status: "ok", message });
-export const warn = (check: string, message: string, advice: string): Finding => ({
-  check,
-  status: "warn",
-  message,
-  advice,
-});
-export const fail = (check: string, message: string, advice: string): Finding => ({
-  check,
-  status: "fail",
-  message,
-  advice,
-});
+const problem =
+  (status: "warn" | "fail") =>
+  (check: string, message: string, advice: string, runbook?: string): Finding => ({
+    check,
+    status,
+    message,
+    advice,
+    runbook,
+  });
+export const warn = problem("warn");
+export const fail = problem("fail");
+
+const mib = 1024 * 1024;
+/** Below this, the server's reserve is soon used up, and it rejects new jobs. */
+const freeBytesMin = 256 * mib;
+/** Free space needs attention when it is below this, and below a fifth of the disk. */
+const freeBytesLow = 2048 * mib;
+
+export const diskAdvice = [
+  "free space, enlarge the disk, or delete finished jobs with corvo purge; a full disk accepts no new jobs",
+  "docs/runbook.md#the-disk-is-filling-up",
+] as const;
+
+/** Judges the free space of a disk. `where` completes the sentence, like `on node-1`. */
+export function freeSpace(check: string, where: string, space: { freeBytes: number; totalBytes: number }): Finding {
+  const words = `${byteText(space.freeBytes)} of ${byteText(space.totalBytes)} are free ${where}`;
+  if (space.freeBytes < freeBytesMin) return fail(check, words, ...diskAdvice);
+  return space.freeBytes < Math.min(freeBytesLow, space.totalBytes / 5)
+    ? warn(check, words, ...diskAdvice)
+    : ok(check, words);
+}

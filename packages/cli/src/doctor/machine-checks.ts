@@ -1,12 +1,6 @@
-import { byteText } from "../byte-text.js";
 import type { Session } from "../session.js";
-import { type Finding, fail, ok, warn } from "./finding.js";
-
-const mib = 1024 * 1024;
-/** Below this, the server's reserve is soon used up, and it rejects new jobs. */
-const freeBytesMin = 256 * mib;
-/** Below this, free space needs attention. */
-const freeBytesLow = 2048 * mib;
+import { diverged } from "./cluster-checks.js";
+import { type Finding, fail, freeSpace, ok, warn } from "./finding.js";
 
 export interface Wanted {
   /** Undefined: from the settings, or `data`. */
@@ -67,9 +61,10 @@ async function dataDirectory(session: Session, path: string, named: boolean): Pr
     ];
   }
   const findings: Finding[] = [];
-  if (!(await io.isFile(`${path}/identity`)) && !(await io.isFile(`${path}/shards.json`)))
+  const directories = await serverDirectories(session, path);
+  if (directories.length === 0)
     findings.push(warn("data", `${path} holds no files of a server`, "give the server's --data-dir"));
-  else findings.push(await usage(session, path));
+  for (const directory of directories) findings.push(await usage(session, directory));
   if (!room.writable)
     findings.push(
       fail("data", `${path} cannot be written to by this user`, "run the server as the owner of the directory"),
@@ -80,31 +75,53 @@ async function dataDirectory(session: Session, path: string, named: boolean): Pr
     findings.push(
       warn("data", `${path} is on a network file system`, "a local disk: locks and syncs may not hold there"),
     );
-  findings.push(freeRoom(path, room));
+  findings.push(freeSpace("room", `at ${path}`, room));
   return findings;
 }
 
+/** Returns `path` if a server stores its data there, and otherwise the data directories in it, such as `data/node-1`. */
+async function serverDirectories({ io }: Session, path: string): Promise<string[]> {
+  const holdsData = async (directory: string): Promise<boolean> =>
+    (await io.machine.namesIn(directory)).some((name) =>
+      /^(identity|hard-state|shards\.json|cluster\.json)$/.test(name),
+    );
+  if (await holdsData(path)) return [path];
+  const found: string[] = [];
+  for (const name of await io.machine.namesIn(path))
+    if (await holdsData(`${path}/${name}`)) found.push(`${path}/${name}`);
+  return found;
+}
+
+/** Says which process uses a data directory. If none does, this looks for the reason why its server may not start. */
 async function usage(session: Session, path: string): Promise<Finding> {
+  const { io } = session;
   try {
-    const user = await session.io.machine.userOf(path);
-    return ok(
+    if (await hasDiverged(session, path)) return diverged(`the node in ${path}`);
+    const user = await io.machine.userOf(path);
+    if (user !== undefined) return ok("data", `${path} is in use by ${user}`);
+    const { problems } = await (await io.load.storage()).verifyDataDirectory(path);
+    // A crash can leave an incomplete last record, which the next start removes.
+    const damage = problems.find(({ lost }) => lost !== "nothing that was acknowledged");
+    if (damage === undefined) return ok("data", `no server runs on ${path}, and its files are intact`);
+    return fail(
       "data",
-      user === undefined
-        ? `no server runs on ${path}; check its files: corvo verify ${path}`
-        : `${path} is in use by ${user}`,
+      `no server runs on ${path}, and its files are damaged: ${damage.path}: ${damage.what}`,
+      `keep a copy of the directory. A node of a cluster repairs itself when you start it; otherwise see corvo verify ${path}`,
+      "docs/runbook.md#a-node-is-damaged",
     );
   } catch (error) {
     return warn(
       "data",
-      `the lock of ${path} cannot be read: ${(error as Error).message}`,
+      `${path} cannot be checked: ${(error as Error).message}`,
       "run this as the owner of the directory",
     );
   }
 }
 
-function freeRoom(path: string, { freeBytes, totalBytes }: { freeBytes: number; totalBytes: number }): Finding {
-  const words = `${byteText(freeBytes)} of ${byteText(totalBytes)} are free at ${path}`;
-  const advice = "free space or move the directory: a full disk takes no new jobs";
-  if (freeBytes < freeBytesMin) return fail("room", words, advice);
-  return freeBytes < freeBytesLow ? warn("room", words, advice) : ok("room", words);
+/** A node that has diverged notes this in the `cluster.json` of the shard. */
+async function hasDiverged({ io }: Session, path: string): Promise<boolean> {
+  const shards = (await io.machine.namesIn(path)).filter((name) => name.startsWith("shard-"));
+  const files = [path, ...shards.map((name) => `${path}/${name}`)].map((directory) => `${directory}/cluster.json`);
+  const texts = await Promise.all(files.map((file) => io.readFile(file).catch(() => "")));
+  return texts.some((text) => text.includes('"diverged":'));
 }

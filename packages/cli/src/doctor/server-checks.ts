@@ -1,8 +1,9 @@
-import { exitCodes, Failure } from "../failure.js";
+import { exitCodes, Failure, ServerRefusal } from "../failure.js";
 import type { Session } from "../session.js";
-import type { Shard, ShardedStatus } from "../shards.js";
 import { shortDuration } from "../time.js";
+import { type ClusterStatus, clusterChecks, damageOf } from "./cluster-checks.js";
 import { type Finding, fail, ok, warn } from "./finding.js";
+import { queueChecks } from "./queue-checks.js";
 
 /** Above this, times in tables and logs are misleading. `Date` in a response has a precision of one second. */
 const clockMsMax = 2_000;
@@ -16,12 +17,50 @@ export async function serverChecks(
   session: Session,
   version: string,
 ): Promise<{ findings: Finding[]; reached: boolean }> {
+  const { client } = session;
+  // The status comes first, because it is the only response for which a node does not wait for a leader.
+  const status = await asked<ClusterStatus>(session, "/api/v1/cluster/status");
+  if (status instanceof Failure && (!(status instanceof ServerRefusal) || status.status === 503)) {
+    // The client reports only the failure of the last server that it has tried.
+    const whyNot = async (server: string): Promise<Failure | undefined> =>
+      server === client.server
+        ? status
+        : client.probe(server, "/readyz").then(
+            () => undefined,
+            (error: Failure) => error,
+          );
+    const failures = await Promise.all(client.servers.map(whyNot));
+    const findings = failures.flatMap((failure, i) => (failure ? notServing(client.servers[i], failure) : []));
+    return { findings, reached: failures.some((failure) => failure instanceof ServerRefusal) };
+  }
+  if (!(status instanceof Failure) && status.leader_id === "")
+    return {
+      findings: [ok("server", `${client.server} answers`), ...(await clusterChecks(session, status))],
+      reached: true,
+    };
+
   const findings: Finding[] = [];
-  const reached = await reach(session, version, findings);
-  if (!reached) return { findings, reached };
-  for (const check of [access, cluster, disk]) findings.push(...(await check(session)));
-  return { findings, reached };
+  if (!(await reach(session, version, findings))) return { findings, reached: false };
+  findings.push(...(await access(session)));
+  if (status instanceof Failure) findings.push(warn("cluster", status.message, status.hint ?? "corvo whoami"));
+  else findings.push(...(await clusterChecks(session, status)));
+  findings.push(...(await queueChecks(session, status instanceof Failure ? {} : status)), ...(await disk(session)));
+  return { findings, reached: true };
 }
+
+function notServing(server: string, failure: Failure): Finding {
+  if (!(failure instanceof ServerRefusal)) return unreachable(failure);
+  const advice = "if this lasts, read the node's log, and ask another node with --server";
+  return damageOf(server, failure.message) ?? fail("server", `${server}: ${failure.message}`, advice);
+}
+
+const unreachable = ({ message, hint }: Failure): Finding =>
+  fail("server", message, hint ?? "check --server and CORVO_SERVER");
+
+const notCorvo = ({ client }: Session): Failure =>
+  new Failure(exitCodes.unreachable, `what answers at ${client.server} is not Corvo`, {
+    hint: "check --server, CORVO_SERVER and corvo context list",
+  });
 
 /** Requests the version: reachability, latency, version and clock from one response. */
 async function reach(session: Session, version: string, findings: Finding[]): Promise<boolean> {
@@ -40,16 +79,8 @@ async function reach(session: Session, version: string, findings: Finding[]): Pr
     findings.push(clock(response.headers.date, startMs + tookMs / 2));
     return true;
   } catch (error) {
-    if (error instanceof SyntaxError)
-      findings.push(
-        fail(
-          "server",
-          `what answers at ${client.server} is not Corvo`,
-          "check --server, CORVO_SERVER and corvo context list",
-        ),
-      );
-    else if (error instanceof Failure)
-      findings.push(fail("server", error.message, error.hint ?? "check --server and CORVO_SERVER"));
+    if (error instanceof SyntaxError) findings.push(unreachable(notCorvo(session)));
+    else if (error instanceof Failure) findings.push(unreachable(error));
     else throw error;
     return false;
   }
@@ -104,82 +135,12 @@ async function access(session: Session): Promise<Finding[]> {
   }
 }
 
-interface ClusterStatus extends ShardedStatus {
-  status?: string;
-  state?: string;
-  leader_id?: string;
-  raft_nosync?: boolean;
-  live_jobs?: number;
-  nodes?: { id: string; reachable?: boolean }[];
-}
-
-async function cluster(session: Session): Promise<Finding[]> {
-  const status = await asked<ClusterStatus>(session, "/api/v1/cluster/status");
-  if ("finding" in status) return [status.finding("cluster")];
-  const { status: health, leader_id: leader, raft_nosync: unsafe, live_jobs: live = 0 } = status.value;
-  const silent = (status.value.nodes ?? []).filter(({ reachable }) => reachable === false).map(({ id }) => id);
-  const findings: Finding[] = [];
-  if (!leader)
-    findings.push(
-      fail(
-        "cluster",
-        "there is no leader: nothing is taken or handed out",
-        "is a majority of the nodes running? Their logs say why not",
-      ),
-    );
-  else if (health === "read_only")
-    findings.push(
-      fail(
-        "cluster",
-        "the server's disk is full: new jobs are refused",
-        "free space; fetch, ack, cancel and delete still work",
-      ),
-    );
-  else if (silent.length > 0)
-    findings.push(
-      warn("cluster", `no answer from ${silent.join(", ")}`, "corvo cluster status; start what has stopped"),
-    );
-  else if (health !== undefined && health !== "healthy")
-    findings.push(warn("cluster", `the server is ${health}`, "try again in a moment"));
-  else findings.push(ok("cluster", `healthy, ${leader} leads, ${live.toLocaleString("en-US")} live jobs`));
-  if (status.value.groups?.length) findings.push(shards(status.value.groups));
-  if (unsafe)
-    findings.push(
-      warn(
-        "durability",
-        "responses do not wait for the disk; a power failure loses the last writes",
-        "start it without --durable=false",
-      ),
-    );
-  return findings;
-}
-
-/** Whether every shard has a leader, and whether the namespaces spread the load. */
-function shards(groups: readonly Shard[]): Finding {
-  const leaderless = groups.filter(({ leader_id }) => leader_id === "").map(({ shard }) => shard);
-  if (leaderless.length > 0)
-    return fail(
-      "shards",
-      `there is no leader for shard ${leaderless.join(", ")}, so the namespaces there accept no changes`,
-      "corvo cluster status; check that the nodes reach each other on the peer port of every shard",
-    );
-  const counts = groups.map(({ namespaces = [] }) => namespaces.length).filter((count) => count > 0);
-  const total = counts.reduce((sum, count) => sum + count, 0);
-  if (counts.length > 1) return ok("shards", `${total} namespaces use ${counts.length} of the ${groups.length} shards`);
-  const cause = total > 1 ? "all namespaces are in the same one" : "only one namespace";
-  return warn(
-    "shards",
-    `the server has ${groups.length} shards but ${cause}, so one shard does all the work`,
-    "give each application a namespace of its own (corvo namespaces create NAME), or run a server with one shard",
-  );
-}
-
 /** Average duration of a log sync, for which every write waits. */
 async function disk(session: Session): Promise<Finding[]> {
   const metrics = await asked<string>(session, "/api/v1/metrics", (text) => text);
-  if ("finding" in metrics) return [];
+  if (metrics instanceof Failure) return [];
   const value = (name: string): number =>
-    Number(new RegExp(`^${name}(?:\\{[^}]*\\})? ([0-9.e+-]+)$`, "m").exec(metrics.value)?.[1] ?? Number.NaN);
+    Number(new RegExp(`^${name}(?:\\{[^}]*\\})? ([0-9.e+-]+)$`, "m").exec(metrics)?.[1] ?? Number.NaN);
   const count = value("corvo_log_sync_seconds_count");
   const meanMs = (value("corvo_log_sync_seconds_sum") * 1000) / count;
   if (!(count > 0) || Number.isNaN(meanMs)) return [];
@@ -191,17 +152,17 @@ async function disk(session: Session): Promise<Finding[]> {
   ];
 }
 
-/** A response, or the finding that there is none. */
+/** A response, or the reason why there is none. */
 async function asked<T>(
   session: Session,
   path: string,
   read: (text: string) => T = (text) => JSON.parse(text) as T,
-): Promise<{ value: T } | { finding: (check: string) => Finding }> {
+): Promise<T | Failure> {
   try {
-    return { value: read((await session.client.call("GET", path)).text) };
+    return read((await session.client.call("GET", path)).text);
   } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    const { message, hint = "corvo whoami" } = error;
-    return { finding: (check) => warn(check, message, hint) };
+    if (error instanceof SyntaxError) return notCorvo(session);
+    if (error instanceof Failure) return error;
+    throw error;
   }
 }

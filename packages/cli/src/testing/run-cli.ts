@@ -85,6 +85,10 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
       version: "22.1.0",
       room: async (path) =>
         path === "/data" ? { freeBytes: 50 * gib, totalBytes: 100 * gib, writable: true, kind: "disk" } : undefined,
+      namesIn: async (path) => {
+        const inside = Object.keys(files).filter((file) => file.startsWith(`${path}/`));
+        return [...new Set(inside.map((file) => file.slice(path.length + 1).split("/")[0]))];
+      },
       userOf: async () => undefined,
       ...around.machine,
     },

@@ -1,0 +1,169 @@
+// Checks the cluster and each of its nodes. Everything here works without a leader: the status comes from the node that was
+// asked, and the other nodes answer `/healthz` even while they are damaged or cannot start serving.
+import { Failure } from "../failure.js";
+import type { Session } from "../session.js";
+import type { Shard, ShardedStatus } from "../shards.js";
+import { diskAdvice, type Finding, fail, freeSpace, ok, warn } from "./finding.js";
+
+interface Node {
+  id: string;
+  voter?: boolean;
+  role?: string;
+  self?: boolean;
+  reachable?: boolean;
+  client_url?: string;
+  disk_free_bytes?: number;
+  disk_bytes?: number;
+}
+
+export interface ClusterStatus extends ShardedStatus {
+  status?: string;
+  node_id?: string;
+  leader_id?: string;
+  raft_nosync?: boolean;
+  live_jobs?: number;
+  nodes?: Node[];
+}
+
+/** The response of `/healthz`. */
+interface Health {
+  status?: string;
+  reason?: string;
+}
+
+export async function clusterChecks(session: Session, status: ClusterStatus): Promise<Finding[]> {
+  const { nodes = [], groups = [] } = status;
+  const ofNodes = await Promise.all(nodes.map(async (node) => nodeChecks(node, await healthOf(session, node, status))));
+  const findings = [leadership(status), ...ofNodes.flat()];
+  if (groups.length > 0 && status.leader_id) findings.push(shards(groups));
+  if (status.raft_nosync)
+    findings.push(
+      warn(
+        "durability",
+        "responses do not wait for the disk; a power failure loses the last writes",
+        "start it without --durable=false",
+      ),
+    );
+  return findings;
+}
+
+function leadership({ status, leader_id: leader, node_id: asked, live_jobs = 0, nodes = [] }: ClusterStatus): Finding {
+  const voters = nodes.filter(({ voter }) => voter);
+  const silent = voters.filter(({ reachable }) => reachable === false).map(({ id }) => id);
+  const reached = `${voters.length - silent.length} of ${voters.length} voters`;
+  if (!leader) {
+    const advice =
+      2 * silent.length >= voters.length && silent.length > 0
+        ? `there is no majority: bring back ${silent.join(" or ")}, or repair the network between the nodes`
+        : "an election takes a few seconds; if no leader appears, check the logs and disks of all nodes";
+    const message = `there is no leader, so no jobs are accepted or handed out; ${asked} reaches ${reached}`;
+    return fail("cluster", message, advice, "docs/runbook.md#no-leader");
+  }
+  const facts = `${leader} leads, ${live_jobs.toLocaleString("en-US")} live jobs`;
+  if (status === undefined || status === "healthy") return ok("cluster", `healthy, ${facts}`);
+  if (status === "read_only")
+    return fail(
+      "cluster",
+      `new jobs are rejected, because the disk or the memory of ${asked} is full; ${facts}`,
+      "workers can still fetch and finish jobs",
+      "docs/runbook.md#jobs-are-rejected",
+    );
+  if (silent.length > 0)
+    return warn("cluster", `only ${reached} answer; ${facts}`, "corvo cluster status shows how many more can fail");
+  return warn("cluster", `the server is ${status}; ${facts}`, "run corvo doctor again in a moment");
+}
+
+/** Returns undefined if the node does not answer, which may also mean that its URL does not work from this machine. */
+async function healthOf({ client }: Session, node: Node, status: ClusterStatus): Promise<Health | undefined> {
+  const url = node.self || node.id === status.node_id ? client.server : node.client_url;
+  try {
+    return url ? (JSON.parse((await client.probe(url, "/healthz")).text) as Health) : undefined;
+  } catch (error) {
+    if (error instanceof Failure || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+function nodeChecks(node: Node, { status, reason = "" }: Health = {}): Finding[] {
+  const { id, role, reachable, disk_free_bytes: freeBytes = 0, disk_bytes: totalBytes } = node;
+  const damage = damageOf(id, reason);
+  if (damage !== undefined) return [damage];
+  if (reachable === false) {
+    const [message, advice] =
+      status === undefined
+        ? [
+            `${id} does not answer`,
+            `start ${id}. If it does not start, read its log, or run corvo doctor on its machine`,
+          ]
+        : status === "starting"
+          ? [`${id} does not serve yet: ${reason}`, `if this lasts, read the log of ${id}`]
+          : [`${id} is running, but is cut off from other nodes`, "check the network and the --raft-bind ports"];
+    return [fail("node", message, advice, "docs/runbook.md#a-node-is-down")];
+  }
+  const findings: Finding[] = [];
+  if (role === "Rejoining")
+    findings.push(
+      fail(
+        "node",
+        `${id} has damaged or lost data, and does not vote until it has copied the leader's${reason && `: ${reason}`}`,
+        "keep the other nodes running until the copy is complete, and check this node's disk",
+        "docs/runbook.md#a-node-is-damaged",
+      ),
+    );
+  if (status === "read_only" && reason.includes("memory"))
+    findings.push(
+      fail(
+        "memory",
+        `${id}: ${reason}`,
+        "start more workers, delete jobs that you do not need, or raise --max-memory",
+        "docs/runbook.md#jobs-are-rejected",
+      ),
+    );
+  if (status === "disk_failed")
+    findings.push(fail("disk", `${id} cannot read its data directory: ${reason}`, "check its disk and its system log"));
+  else if (status === "disk_full" || reason.includes("disk is full"))
+    findings.push(fail("disk", `${id}: ${reason}`, ...diskAdvice));
+  else if (totalBytes)
+    findings.push(...[freeSpace("disk", `on ${id}`, { freeBytes, totalBytes })].filter((one) => one.status !== "ok"));
+  return findings;
+}
+
+/** Explains the reason that a node gives for not serving, if that reason is damage. */
+export function damageOf(node: string, reason: string): Finding | undefined {
+  if (reason.includes("entries that the leader lacks")) return diverged(node);
+  if (!reason.includes("the data of this node are damaged")) return undefined;
+  return fail(
+    "node",
+    `${node} has damaged data, and waits for a leader from which it can copy them`,
+    "keep it running, and start all other nodes; it then repairs itself",
+    "docs/runbook.md#a-node-is-damaged",
+  );
+}
+
+export const diverged = (node: string): Finding =>
+  fail(
+    "node",
+    `${node} has diverged: it holds committed entries that the leader lacks, so it has stopped serving`,
+    "do not delete its data directory, which may hold the only copy of acknowledged jobs",
+    "docs/runbook.md#a-node-has-diverged",
+  );
+
+/** Whether every shard has a leader, and whether the namespaces spread the load. */
+function shards(groups: readonly Shard[]): Finding {
+  const leaderless = groups.filter(({ leader_id }) => leader_id === "").map(({ shard }) => shard);
+  if (leaderless.length > 0)
+    return fail(
+      "shards",
+      `there is no leader for shard ${leaderless.join(", ")}, so the namespaces there accept no changes`,
+      "corvo cluster status; check that the nodes reach each other on the peer port of every shard",
+    );
+  const counts = groups.map(({ namespaces = [] }) => namespaces.length).filter((count) => count > 0);
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  if (counts.length > 1) return ok("shards", `${total} namespaces use ${counts.length} of the ${groups.length} shards`);
+  const cause = total > 1 ? "all namespaces are in the same one" : "only one namespace";
+  return warn(
+    "shards",
+    `the server has ${groups.length} shards but ${cause}, so one shard does all the work`,
+    "give each application a namespace of its own (corvo namespaces create NAME), or run a server with one shard",
+  );
+}

@@ -1,0 +1,126 @@
+// Checks the queues: what the dashboard lists as needing attention, and jobs whose workers stop responding.
+import { Failure } from "../failure.js";
+import type { Session } from "../session.js";
+import { shortDuration } from "../time.js";
+import { segment } from "../urls.js";
+import type { ClusterStatus } from "./cluster-checks.js";
+import { type Finding, fail, ok, warn } from "./finding.js";
+
+interface Attention {
+  kind: string;
+  name?: string;
+  message: string;
+  jobs?: number;
+  error_group?: string;
+}
+
+interface ErrorGroup {
+  id: string;
+  queue: string;
+  words: string;
+  state?: string;
+  last_at?: string;
+  last_job_id?: string;
+}
+
+type Headers = Record<string, string>;
+
+const namespacesMax = 50;
+const crashingQueuesMax = 10;
+/** An expired lease is of interest for this long, unless its job has died. */
+const recentMs = 10 * 60_000;
+const crashRunbook = "docs/runbook.md#workers-are-crashing";
+
+const isExpiry = (error = ""): boolean => error.startsWith("lease expired");
+
+export async function queueChecks(session: Session, { groups = [] }: ClusterStatus): Promise<Finding[]> {
+  // With several shards, a request sees only one namespace.
+  const all = session.client.namespace === "" ? groups.flatMap(({ namespaces = [] }) => namespaces) : [];
+  const findings: Finding[] = [];
+  if (all.length < 2) findings.push(...(await inNamespace(session, {})));
+  else
+    for (const name of all.slice(0, namespacesMax))
+      for (const one of await inNamespace(session, { "X-Corvo-Namespace": name }))
+        findings.push({ ...one, message: `namespace ${name}: ${one.message}` });
+  if (all.length > namespacesMax) {
+    const message = `only ${namespacesMax} of ${all.length} namespaces were checked`;
+    findings.push(warn("queues", message, "check another one with corvo doctor --namespace NAME"));
+  }
+  return findings.length > 0 ? findings : [ok("queues", "no queue needs attention")];
+}
+
+async function inNamespace(session: Session, headers: Headers): Promise<Finding[]> {
+  try {
+    const { text } = await session.client.search("/api/v1/live", '{"watch":{"topics":["overview"]}}', headers);
+    const { items = [] } =
+      (JSON.parse(text) as { state: { attention?: { items?: Attention[] } } }).state.attention ?? {};
+    const { groups } = await get<{ groups: ErrorGroup[] }>(session, "/api/v1/errors?limit=1000", headers);
+    const expiries = groups.filter(({ words, state }) => isExpiry(words) && state !== "resolved" && state !== "muted");
+    const isExplained = ({ error_group }: Attention) => expiries.some(({ id }) => id === error_group);
+    const findings = items.filter((item) => !isExplained(item)).flatMap(ofAttention);
+    for (const group of expiries.slice(0, crashingQueuesMax)) {
+      const deaths = items.find(({ error_group }) => error_group === group.id);
+      findings.push(...(await ofExpiries(session, group, deaths, headers)));
+    }
+    return findings;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    return [warn("queues", `the queues could not be checked: ${error.message}`, error.hint ?? "corvo whoami")];
+  }
+}
+
+function ofAttention({ kind, message, jobs }: Attention): Finding[] {
+  switch (kind) {
+    case "node": // the checks of the cluster say more
+      return [];
+    case "storage":
+      return [fail("queues", message, "workers can still fetch and finish jobs", "docs/runbook.md#jobs-are-rejected")];
+    case "no_worker":
+      return [
+        fail(
+          "queues",
+          `${jobs === 1 ? "1 job is" : `${jobs} jobs are`} ready, but ${message}`,
+          "start a worker for this queue, and check that producers and workers use the same queue name: corvo workers",
+          "docs/runbook.md#a-queue-has-no-workers",
+        ),
+      ];
+    case "dying":
+      return [warn("queues", message, "corvo errors lists the causes", "docs/runbook.md#jobs-are-dying")];
+    case "growing":
+      return [warn("queues", message, "start more workers", "docs/runbook.md#jobs-are-waiting-too-long")];
+    default:
+      return [warn("queues", message, "the overview in the dashboard has the details")];
+  }
+}
+
+/** A worker can die for any reason, so a job is blamed only if it has died, or if its lease has expired repeatedly. */
+async function ofExpiries(
+  session: Session,
+  { queue, last_at = "", last_job_id: id = "" }: ErrorGroup,
+  deaths: Attention | undefined,
+  headers: Headers,
+): Promise<Finding[]> {
+  const agoMs = Math.max(0, session.io.nowMs() - Date.parse(last_at));
+  if (deaths === undefined && !(agoMs < recentMs)) return [];
+  type Job = { state?: string; errors?: { error: string }[] };
+  const job = await get<Job>(session, `/api/v1/jobs/${segment(id)}`, headers).catch((): Job => ({})); // it may be deleted
+  const expired = job.errors?.filter(({ error }) => isExpiry(error)).length ?? 0;
+  const isDead = job.state === "dead";
+  if (isDead || (expired > 1 && job.state !== "completed" && job.state !== "cancelled"))
+    return [
+      fail(
+        "workers",
+        `job ${id} in queue ${queue} may be crashing its workers: they stopped responding in ${expired} of its attempts${isDead ? ", and the job is dead" : ""}`,
+        `look at its payload with corvo inspect ${id}, and at the workers' logs. Fix the handler before you retry the job, or delete the job`,
+        crashRunbook,
+      ),
+    ];
+  if (deaths !== undefined)
+    return [fail("workers", deaths.message, "list these jobs with corvo search --state dead", crashRunbook)];
+  const message = `a worker of queue ${queue} stopped responding ${shortDuration(agoMs)} ago, while it ran job ${id}`;
+  return [warn("workers", message, "check whether the worker crashed, was killed or is blocked", crashRunbook)];
+}
+
+async function get<T>({ client }: Session, path: string, headers: Headers): Promise<T> {
+  return JSON.parse((await client.call("GET", path, { headers })).text) as T;
+}
