@@ -1,12 +1,16 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { cleanUps } from "../../server/test/clean-up.js";
+import { serveInRealTime } from "../../server/test/harness.js";
+import { withoutSearch } from "../../server/test/small-files.js";
 import { scaled } from "../../tools/scale.js";
+import { installCorvo } from "../corvo-command.js";
 import { kubernetesApi } from "./kubernetes-api.js";
-import { helm, lint, root } from "./programs.js";
+import { alertRules, type RuleFile } from "./monitoring.js";
+import { helm, lint, prometheusProgram, root, run as runProgram } from "./programs.js";
 
 const chart = join(root, "deploy/helm/corvo");
 const folder = mkdtempSync(join(tmpdir(), "corvo-chart-"));
@@ -40,6 +44,7 @@ const moreOfCodeq = set(
   "persistence.artifacts.enabled=true",
 );
 const everything = set(
+  "backup.enabled=true,backup.storageClass=cheap",
   "existingSecret=mine",
   "flags.retention=720h",
   "image.pullSecrets[0].name=registry",
@@ -72,6 +77,11 @@ it.for([
   ["two nodes, of which neither may fail", "replicas=2", "replicas"],
   ["a flag that the chart sets", "flags.raft-bind=:9000", "raft-bind"],
   ["a misspelled value", "persistance.size=1Gi", "persistance"],
+  [
+    "an unknown alert",
+    "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoNode}",
+    "no alert named CorvoNode",
+  ],
 ])("rejects %s", async ([, value, named], context) => {
   const run = await helm(context);
   await expect(run("template", "corvo", chart, ...set(value))).rejects.toThrow(named);
@@ -124,6 +134,63 @@ it("keeps password and cluster key in an upgrade", async (context) => {
   const fresh = await upgraded({});
   expect(Buffer.from(fresh["cluster-key"], "base64").toString()).toMatch(/^[0-9a-f]{64}$/);
   expect(Buffer.from(fresh["admin-password"], "base64").toString()).toMatch(/^\w{32}$/);
+});
+
+it("scrapes the nodes of its release, and installs rules for them only", async (context) => {
+  const run = await helm(context);
+  const values = set(
+    "fullnameOverride=tasks,tls.secretName=certificate",
+    "monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.labels.release=stack",
+    "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoBackupOld}",
+    "monitoring.rules.runbookUrl=https://wiki.example/runbook",
+  );
+  const rendered = await run("template", "corvo", chart, "--namespace", "shop", ...values);
+  const objects = parseAllDocuments(rendered).map((one) => one.toJS());
+  const all = (kind: string) => objects.filter((one) => one.kind === kind);
+
+  const [{ metadata, spec }] = all("ServiceMonitor");
+  const [endpoint] = spec.endpoints;
+  const selected = all("Service").filter((service) =>
+    Object.entries(spec.selector.matchLabels).every(([name, value]) => service.metadata.labels[name] === value),
+  );
+  expect(metadata.labels.release).toBe("stack");
+  expect(selected).toMatchObject([{ spec: { publishNotReadyAddresses: true, ports: [{ name: endpoint.port }, {}] } }]);
+  expect(endpoint).toMatchObject({ scheme: "https", tlsConfig: { serverName: "tasks.shop" } });
+  expect(endpoint.relabelings[0]).toMatchObject({ targetLabel: "job", replacement: "tasks" });
+  const { name, key } = endpoint.authorization.credentials;
+  expect(all("Secret").find((secret) => secret.metadata.name === name).data).toHaveProperty(key);
+
+  const file: RuleFile = all("PrometheusRule")[0].spec;
+  const rules = file.groups.flatMap((group) => group.rules);
+  const expected = alertRules.map(({ alert }) => alert).filter((alert) => alert !== "CorvoBackupOld");
+  expect(rules.map(({ alert }) => alert)).toEqual(expected);
+  expect(new Set(rules.flatMap(({ expr }) => expr.match(/\{.*?\}/g)))).toEqual(
+    new Set(['{job="tasks", namespace="shop"}']),
+  );
+  expect(rules[0].annotations.runbook_url).toBe("https://wiki.example/runbook#no-leader");
+  writeFileSync(join(folder, "rules.json"), JSON.stringify(file));
+  await runProgram(await prometheusProgram(context, "promtool"), ["check", "rules", join(folder, "rules.json")]);
+});
+
+it("the backup job saves a backup, and deletes the oldest only if that succeeds", async (context) => {
+  const run = await helm(context);
+  const values = [...set("backup.enabled=true,backup.keep=2"), "--show-only", "templates/backup.yaml"];
+  const objects = parseAllDocuments(await run("template", "corvo", chart, ...values)).map((one) => one.toJS());
+  const cronJob = objects.find(({ kind }) => kind === "CronJob");
+  const [program, ...args] = cronJob.spec.jobTemplate.spec.template.spec.containers[0].command;
+  const server = await serveInRealTime({ ...withoutSearch, "admin-password": "the password" });
+  await installCorvo(join(folder, "corvo"));
+  const cwd = join(folder, "backups");
+  const old = ["corvo-20200101T030000Z.backup", "corvo-20200102T030000Z.backup"];
+  mkdirSync(cwd);
+  for (const name of old) writeFileSync(join(cwd, name), "");
+  const env = { PATH: `${folder}:${process.env.PATH}`, HOME: folder, CORVO_SERVER: server.url };
+  const backUp = (key: string) => runProgram(program, args, { cwd, env: { ...env, CORVO_API_KEY: key } });
+
+  await expect(backUp("wrong")).rejects.toThrow();
+  expect(readdirSync(cwd)).toEqual(old);
+  await backUp("the password");
+  expect(readdirSync(cwd)).toEqual([old[1], expect.stringMatching(/^corvo-\d{8}T\d{6}Z\.backup$/)]);
 });
 
 function accessTo(server: string): string {

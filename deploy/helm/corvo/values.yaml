@@ -57,6 +57,39 @@ persistence:
     size: 1Gi
     storageClass: ""
 
+# These objects need the Prometheus Operator. See docs/monitoring.md.
+monitoring:
+  serviceMonitor:
+    enabled: false
+    # The labels by which your Prometheus selects monitors, for example {release: kube-prometheus-stack}.
+    labels: {}
+    interval: 15s
+    # A secret whose entry `api-key` holds a key that may read metrics. If this is empty, Prometheus uses the admin password.
+    keySecret: ""
+  rules:
+    enabled: false
+    # The labels by which your Prometheus selects rules.
+    labels: {}
+    # Alerts to leave out, for example [CorvoBackupOld].
+    disabled: []
+    # Where your team can read the runbook. Each alert links to its section.
+    runbookUrl: docs/runbook.md
+
+# A CronJob that saves a backup to a volume, verifies it, and then deletes the oldest backups.
+backup:
+  enabled: false
+  # The alert CorvoBackupOld expects at least one backup a day.
+  schedule: "0 3 * * *"
+  # How many backups to keep. The volume needs room for one more.
+  keep: 7
+  # A volume claim of your own. If this is empty, the chart creates a claim and keeps it when the release is uninstalled.
+  # Many storage classes bind that claim only when the first backup runs, and `helm install --wait` waits for it.
+  existingClaim: ""
+  size: 20Gi
+  storageClass: ""
+  # Verifying a backup loads its live jobs into memory, so the default is the `resources` of a node.
+  resources: {}
+
 # Half of the memory limit is for live jobs. A limit for the processor would only delay answers.
 resources:
   requests:

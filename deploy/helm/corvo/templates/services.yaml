@@ -27,6 +27,7 @@ metadata:
   name: {{ include "corvo.name" . }}-peers
   labels:
     {{- include "corvo.labels" . | nindent 4 }}
+    app.kubernetes.io/component: peers
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
