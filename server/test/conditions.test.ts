@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { serve } from "./harness.js";
+import { freePort } from "../../packages/bench/src/free-port.js";
+import { serve, serveInRealTime, temporaryDirectory } from "./harness.js";
 
 it("a full apply queue is logged in the words of Corvo 0.3", async () => {
   const server = await serve({ "read-view": "false", "raft-max-pending": "16" });
@@ -17,6 +18,23 @@ it("a full apply queue is logged in the words of Corvo 0.3", async () => {
 });
 
 const problems = (lines: string[]): string[] => lines.filter((line) => /^(warn|error) /.test(line));
+
+it("a first start and a restart log no warning, and no line once for each shard", async () => {
+  const single = await serve({ "read-view": "false" });
+  await single.advance(1000);
+  expect(problems(single.lines)).toEqual([]);
+  await single.stop();
+
+  const dir = temporaryDirectory();
+  const peerBind = `127.0.0.1:${await freePort(2)}`;
+  for (const expected of ["starting with an empty data directory", "data directory opened"]) {
+    const server = await serveInRealTime({ "read-view": "false", "raft-shards": "2", "raft-bind": peerBind }, dir);
+    await server.stop();
+    const messages = server.lines.filter((line) => !line.startsWith("debug")).map((line) => line.split(/ \w+=/)[0]);
+    expect(messages).toContain(`info ${expected}`);
+    expect(messages).toEqual([...new Set(messages)]);
+  }
+});
 
 it("logs when the memory is full, and when there is room again", async () => {
   const server = await serve({ "read-view": "false", "max-memory": "64MiB" });
