@@ -24,6 +24,10 @@ const parts = {
     about: "a real server fills its disk 20 times with different loads, restarts and recovers (needs root on Linux)",
     files: /\/disk-filling\./,
   },
+  alerts: {
+    about: "a real Prometheus scrapes three real nodes, and each alert fires for its fault only (needs root on Linux)",
+    files: /^conformance\/deploy\/alerts\./,
+  },
   combined: {
     about: "two or three faults at once on three real nodes",
     files: /^conformance\/test\/cluster\/combined\./,
