@@ -1,7 +1,9 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { bytes, Cluster, type Machine } from "../test/support/cluster.js";
 import { coreModule } from "../test/support/core.js";
+import { MessageType } from "./contract.js";
 import { ConfChangeType } from "./index.js";
+import { decodeFrame } from "./message.js";
 
 beforeAll(async () => {
   await coreModule();
@@ -137,6 +139,27 @@ describe("three members", () => {
     const late = follower.node?.readIndex(300);
     await cluster.clock.advance(301);
     expect(await late).toBeUndefined();
+  });
+
+  test("a former leader does not pass on a follower's read under that follower's ID", async () => {
+    const cluster = await Cluster.started(ids);
+    const former = await cluster.leader();
+    const [reader, next] = cluster.machines.filter((machine) => machine !== former);
+    propose(former, "a");
+    await everywhere(cluster, ["a"]);
+    const reads: { from: number; frame: Uint8Array }[] = [];
+    cluster.network.onFrame = (from, _to, frame) => {
+      if (decodeFrame(frame).type === MessageType.ReadIndex) reads.push({ from, frame: frame.slice() });
+    };
+    void reader.node?.readIndex();
+    await cluster.clock.until(() => reads.length > 0);
+    former.node?.transferLeader(next.id);
+    await cluster.clock.until(() => former.node?.leaderId === next.id);
+
+    cluster.network.of(reader.id).send(former.id, reads[0].frame);
+    await cluster.clock.advance(100);
+
+    expect(reads.map(({ from }) => from)).not.toContain(former.id);
   });
 
   test("frames that are cut, forged or of another version are dropped", async () => {
