@@ -1,3 +1,4 @@
+import { slotJitterMs } from "@corvo/engine";
 import { type DiskFault, type DiskOperation, SimulatedDisk } from "@corvo/storage";
 import { checkHistory } from "./checkers.js";
 import { Clients } from "./clients.js";
@@ -275,6 +276,7 @@ export class PowerCutRun {
 
 function replayed(record: LogRecord, lastIndex: number): { model: Model; shadow: Subject } {
   const model = new Model();
+  model.state.jitterMs = slotJitterMs;
   const shadow = new Subject();
   for (let index = Math.min(...record.keys()); index <= lastIndex; index++) {
     const logged = record.get(index);

@@ -3,7 +3,7 @@ import { idempotencyLock } from "./model/state.js";
 
 /** J3: a repeated request ID gets the response of the first request, and executes nothing. */
 export class RequestInvariants {
-  readonly #requests = new Map<string, { hash: string; answer: string; atMs: number }>();
+  readonly #requests = new Map<string, { hash: string; answer: Outcome; atMs: number }>();
   readonly #keys = new Map<string, { jobId: string; atMs: number }>();
   readonly #items = new Map<string, { hash: string; jobId: string; atMs: number }>();
 
@@ -15,10 +15,7 @@ export class RequestInvariants {
     const known = this.#requests.get(key);
     if (known && nowMs - known.atMs <= 3_600_000) {
       if (known.hash === requestId.hash)
-        assert(
-          JSON.stringify(outcome) === known.answer,
-          `J3: request ${requestId.id} got another response than the first time`,
-        );
+        assert(repeats(outcome, known.answer), `J3: request ${requestId.id} got another response than the first time`);
       else
         assert(
           outcome.kind === "refused" && outcome.reason === "REQUEST_ID_REUSED",
@@ -33,7 +30,7 @@ export class RequestInvariants {
       (outcome.kind === "frame" &&
         command.verb === "lifecycle" &&
         outcome.jobs.length + command.acks.length + command.enqueues.length === 0);
-    if (!nothing) this.#requests.set(key, { hash: requestId.hash, answer: JSON.stringify(outcome), atMs: nowMs });
+    if (!nothing) this.#requests.set(key, { hash: requestId.hash, answer: structuredClone(outcome), atMs: nowMs });
     return false;
   }
 
@@ -74,4 +71,19 @@ export class RequestInvariants {
 
 function assert(holds: boolean, breach: string): asserts holds {
   if (!holds) throw new Error(breach);
+}
+
+/** Whether a response equals the first one. That of a fetch may lack jobs, because their leases can have ended since. */
+function repeats(again: Outcome, first: Outcome): boolean {
+  const leasesOf = (outcome: Outcome): string[] => {
+    if (outcome.kind === "fetched") return outcome.job ? [`${outcome.job.jobId} ${outcome.job.fence}`] : [];
+    const isFetch = outcome.kind === "fetchedBatch" || outcome.kind === "frame";
+    return isFetch ? outcome.jobs.map(({ jobId, fence }) => `${jobId} ${fence}`) : [];
+  };
+  const withoutLeases = (outcome: Outcome): string => {
+    const isFetch = ["fetched", "fetchedBatch", "frame"].includes(outcome.kind);
+    return JSON.stringify(isFetch ? { ...outcome, job: undefined, jobs: undefined } : outcome);
+  };
+  const granted = leasesOf(first);
+  return withoutLeases(again) === withoutLeases(first) && leasesOf(again).every((lease) => granted.includes(lease));
 }
