@@ -41,6 +41,7 @@ const anonymous = "GetIdentityProvider";
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
   BulkGetJobs: { jobIds: ["none"] },
+  GetQueue: { name: "seen" },
   SearchFulltext: { q: "x" },
   CompareErrorGroup: { id: "none" },
   PreviewBulk: { action: "cancel", filter: { queue: "x" } },

@@ -59,7 +59,9 @@ export const operatingLines: readonly GuideSection[] = [
         const id = await first.rest.add("kept");
         await first.process.signal("SIGKILL");
         await untilVoters(others, 2);
-        for (const { rest } of others) expect((await rest.get(`jobs/${id}`)).status).toBe(200);
+        // A node that has not heard of the new leader yet would otherwise respond from its old state.
+        for (const { rest } of others)
+          expect((await rest.with({ "x-corvo-no-stale-reads": "1" }).get(`jobs/${id}`)).status).toBe(200);
         await others[0].rest.add("kept");
       }),
       line("stop, upgrade, restart, wait, repeat", "upgrades node by node", async (reader) => {

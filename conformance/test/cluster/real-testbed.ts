@@ -23,7 +23,7 @@ const callMsMax = 4000;
 async function call(url: string, method: string, path: string, body?: object) {
   try {
     const signal = AbortSignal.timeout(callMsMax);
-    const headers = { "content-type": "application/json" };
+    const headers = { "content-type": "application/json", "x-corvo-no-stale-reads": "1" };
     const response = await fetch(`${url}${path}`, { method, headers, body: body && JSON.stringify(body), signal });
     return { status: response.status, text: await response.text() };
   } catch {
