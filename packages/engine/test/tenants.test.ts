@@ -281,3 +281,12 @@ test("the webhook of a namespace gets its events, and no others, after a start f
   const [{ serial }] = bench.engine.webhooks();
   expect(bench.engine.webhookDeliveries(serial, undefined, 9).map(({ queue }) => queue)).toEqual(["acme::mail"]);
 });
+
+test("a key with a queue scope cannot name a job outside its scope by ignoring missing dependencies", () => {
+  const { bench, acme } = callers();
+  const scoped = new Caller(bench, "acme", "mail*");
+  const after = (id: string) => scoped.enqueue({ queue: "mail", dependsOn: [id], ignoreMissingDependencies: true });
+  const [hidden, never] = [acme.enqueue({ queue: "pay" }), "job_00000000000000000000000009"];
+  expect([after(hidden), after(never)]).toEqual(["NOT_FOUND", "NOT_FOUND"]);
+  expect(after(acme.enqueue({ queue: "mail" }))).toMatch(/^job_/);
+});

@@ -29,6 +29,7 @@ export const EdgeNumber = { seq: 0, head: 1, prev: 2, next: 3 } as const;
 const idBytesMax = limits.namespaceBytesMax + 2 + limits.entityIdBytesMax;
 
 const missingRemedy = "If the job was deleted or purged, set ignore_missing_dependencies to count it as completed";
+const scopedRemedy = "Remove it from depends_on, because a key with a queue scope cannot ignore missing dependencies";
 
 const request = new EnqueueRequestReader();
 const parentId = new JobIdReader();
@@ -41,7 +42,10 @@ const keyNumbers = new Float64Array(key.buffer);
  * dependent jobs. `staleLookup`: the state of one is not known here, so the leader must look it up.
  */
 export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  const mustExist = !r.ignoreMissingDependencies && (s.command.flags & commandFlags.imported) === 0;
+  // A retry checks the dependencies again for the whole namespace. A job that is only hidden by a queue scope would then be
+  // waited for, and its end would show.
+  const mayIgnore = s.tenant.inScope === undefined;
+  const mustExist = !(mayIgnore && r.ignoreMissingDependencies) && (s.command.flags & commandFlags.imported) === 0;
   for (let i = 0; i < r.dependsOnCount; i++) {
     const start = r.dependsOnStart[i];
     const end = r.dependsOnEnd[i];
@@ -54,7 +58,7 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
     }
     if (mustExist && isMissing(s, r.buf, start, end)) {
       const refusal = linkNotFound(s, `job "${textOf(r.buf, start, end)}"`, field.field);
-      return { ...refusal, message: `${refusal.message}. ${missingRemedy}` };
+      return { ...refusal, message: `${refusal.message}. ${mayIgnore ? missingRemedy : scopedRemedy}` };
     }
   }
   return dependenciesUnknown(s, r) ? staleLookup : undefined;
