@@ -235,3 +235,9 @@ test("settings: every one that is wrong, by its flag; a directory that was named
     /fail {2}settings +--bind: "x" has no port\n[^\n]*\nfail {2}settings +--retention: [\s\S]*fail {2}data +there is no directory \/nowhere\n/,
   );
 });
+
+test("text that a tenant has written cannot steer the terminal or add a line", async () => {
+  const message = "1 job died in queue a\u001b[2J\u009b2J\nok    forged";
+  server.on("POST /api/v1/live", 200, { state: { attention: { items: [{ kind: "dying", message }] } } });
+  expect((await corvo("doctor")).out).toContain("1 job died in queue a [2J 2J ok    forged\n");
+});

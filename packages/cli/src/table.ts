@@ -71,7 +71,7 @@ function cutLastColumn<Row>(columns: readonly Column<Row>[], cells: string[][], 
 }
 
 /** Control characters in data must not reach the terminal or break a line. */
-function oneLine(text: string): string {
+export function oneLine(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is replaced
   return text.replace(/[\u0000-\u001f\u007f-\u009f]+/g, " ");
 }

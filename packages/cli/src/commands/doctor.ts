@@ -4,6 +4,7 @@ import { machineChecks } from "../doctor/machine-checks.js";
 import { serverChecks } from "../doctor/server-checks.js";
 import { exitCodes } from "../failure.js";
 import type { Session } from "../session.js";
+import { oneLine } from "../table.js";
 import { built } from "./version.js";
 
 export const doctor: CommandSpec = {
@@ -47,8 +48,8 @@ function print(session: Session, findings: readonly Finding[]): void {
   const width = Math.max(...findings.map((one) => one.check.length));
   for (const { check, status, message, advice, runbook } of findings) {
     if (session.quiet && status === "ok") continue;
-    session.line(`${paints[status](status.padEnd(4))}  ${check.padEnd(width)}  ${message}`);
+    session.line(`${paints[status](status.padEnd(4))}  ${check.padEnd(width)}  ${oneLine(message)}`);
     for (const line of [advice, runbook && `see ${runbook}`])
-      if (line) session.line(`${" ".repeat(width + 8)}${c.cyan(line)}`);
+      if (line) session.line(`${" ".repeat(width + 8)}${c.cyan(oneLine(line))}`);
   }
 }
