@@ -1,7 +1,10 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, expect, test } from "vitest";
-import { admin } from "./auth-server.js";
+import { Verb } from "@corvo/protocol";
+import { accessLost } from "@corvo/replica";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { CommandRelay } from "../src/cluster/relay.js";
+import { admin, as, password } from "./auth-server.js";
 import { cleanUpFromHere } from "./clean-up.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
@@ -71,4 +74,22 @@ test("a purge covers all shards, and is rejected for a single namespace", async 
   const purge = (headers: Record<string, string>) => server.rest.post("admin/purge", { older_than: "0s" }, headers);
   expect((await purge(adminIn("acme"))).json.error).toMatch(/all namespaces/);
   expect((await purge(admin)).json).toEqual({ completed: 2, dead: 0, cancelled: 0 });
+});
+
+test("a purge that waits for a leader deletes nothing after its key was revoked", async () => {
+  const server = await serve({ ...withoutSearch, "admin-password": password });
+  const rest = server.rest.with(admin);
+  const id = await finishedJob(rest);
+  const key = (await rest.post("auth/keys", { name: "leaked", role: "admin" })).json.api_key;
+  // A single node never waits, so this stands in for a relay that finds a leader only after the revocation.
+  const { call } = CommandRelay.prototype;
+  const relay = vi.spyOn(CommandRelay.prototype, "call");
+  onTestFinished(() => relay.mockRestore());
+  relay.mockImplementation(async function (this: CommandRelay, command) {
+    if (command.verb === Verb.PURGE) await rest.call("DELETE", "auth/keys", { key_hash: key });
+    return accessLost(command) ?? call.call(this, command);
+  });
+  const { status } = await server.rest.post("admin/purge", { older_than: "0s" }, as(key));
+  expect((await server.rest.get("queues", as(key))).status).toBe(401);
+  expect([status, await exists(rest, id)]).toEqual([503, true]);
 });

@@ -28,7 +28,9 @@ export async function purgeJobs(group: Group, call: Call, { olderThan, validateO
   }
   // Jobs finish at the time of the log, which can be ahead of this node's clock.
   const endedBeforeMs = Math.max(0, Math.floor(Math.max(group.nowMs(), group.replica.engine.logTimeMs) - ageMs) + 1);
-  const command = purgeCommand({ endedBeforeMs, dropsDeleted: true });
+  // The command can wait for a shard's leader, and the caller can lose its access meanwhile.
+  const mayGoOn = (): boolean => group.guard.isUnchanged(call);
+  const command = { ...purgeCommand({ endedBeforeMs, dropsDeleted: true }), mayGoOn };
   noteChange(call);
   const outcomes = await Promise.all(group.shards.map(({ relay }) => relay.call(command)));
   for (const outcome of outcomes) {
