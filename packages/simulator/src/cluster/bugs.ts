@@ -30,7 +30,7 @@ export const bugs = {
   "votes with a damaged end of the log": { seed: 6, kinds: ["damage"], finding: /has acknowledged entry/ },
   "newest commit index written with old entries": { seed: 1, kinds: ["kill", "slowDisk"], finding: /were committed/ },
   "learners promoted early": { seed: 5, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
-  "wall clock as log time": { seed: 11, kinds: ["clock"], finding: /log time is/ },
+  "wall clock as log time": { seed: 29, kinds: ["clock"], finding: /log time is/ },
 } satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */
 export type Bug = keyof typeof bugs | "votes before the sync";
