@@ -82,6 +82,7 @@ it.for([
     "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoNode}",
     "no alert named CorvoNode",
   ],
+  ["a ServiceMonitor without a key", "monitoring.serviceMonitor.enabled=true", "keySecret"],
 ])("rejects %s", async ([, value, named], context) => {
   const run = await helm(context);
   await expect(run("template", "corvo", chart, ...set(value))).rejects.toThrow(named);
@@ -141,6 +142,7 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
   const values = set(
     "fullnameOverride=tasks,tls.secretName=certificate",
     "monitoring.serviceMonitor.enabled=true,monitoring.serviceMonitor.labels.release=stack",
+    "monitoring.serviceMonitor.keySecret=metrics",
     "monitoring.rules.enabled=true,monitoring.rules.disabled={CorvoBackupOld}",
     "monitoring.rules.runbookUrl=https://wiki.example/runbook",
   );
@@ -157,8 +159,7 @@ it("scrapes the nodes of its release, and installs rules for them only", async (
   expect(selected).toMatchObject([{ spec: { publishNotReadyAddresses: true, ports: [{ name: endpoint.port }, {}] } }]);
   expect(endpoint).toMatchObject({ scheme: "https", tlsConfig: { serverName: "tasks.shop" } });
   expect(endpoint.relabelings[0]).toMatchObject({ targetLabel: "job", replacement: "tasks" });
-  const { name, key } = endpoint.authorization.credentials;
-  expect(all("Secret").find((secret) => secret.metadata.name === name).data).toHaveProperty(key);
+  expect(endpoint.authorization.credentials).toEqual({ name: "metrics", key: "api-key" });
 
   const file: RuleFile = all("PrometheusRule")[0].spec;
   const rules = file.groups.flatMap((group) => group.rules);

@@ -64,7 +64,7 @@ monitoring:
     # The labels by which your Prometheus selects monitors, for example {release: kube-prometheus-stack}.
     labels: {}
     interval: 15s
-    # A secret whose entry `api-key` holds a key that may read metrics. If this is empty, Prometheus uses the admin password.
+    # Required: a secret whose entry `api-key` holds a key that may read metrics. You can create it after the installation.
     keySecret: ""
   rules:
     enabled: false

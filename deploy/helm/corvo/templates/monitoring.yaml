@@ -19,8 +19,8 @@ spec:
       interval: {{ $monitor.interval }}
       authorization:
         credentials:
-          name: {{ $monitor.keySecret | default (include "corvo.secret" .) }}
-          key: {{ ternary "api-key" "admin-password" (ne $monitor.keySecret "") }}
+          name: {{ required "monitoring.serviceMonitor.keySecret must name a secret with a key that may read metrics; see docs/monitoring.md" $monitor.keySecret }}
+          key: api-key
       {{- with .Values.tls.secretName }}
       scheme: https
       tlsConfig:
