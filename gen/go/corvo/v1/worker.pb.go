@@ -547,6 +547,7 @@ type EnqueueRequest struct {
 	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	// True: a job in `depends_on` that does not exist counts as completed. Use it when a dependency may already have been
 	// deleted, or purged by retention. A dependency that is deleted while this job waits still blocks it. Default: false.
+	// A key with a queue scope cannot use it, and gets NOT_FOUND.
 	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
 	unknownFields             protoimpl.UnknownFields
 	sizeCache                 protoimpl.SizeCache

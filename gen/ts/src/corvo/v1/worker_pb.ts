@@ -446,6 +446,7 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * True: a job in `depends_on` that does not exist counts as completed. Use it when a dependency may already have been
    * deleted, or purged by retention. A dependency that is deleted while this job waits still blocks it. Default: false.
+   * A key with a queue scope cannot use it, and gets NOT_FOUND.
    *
    * @generated from field: bool ignore_missing_dependencies = 137;
    */
