@@ -46,7 +46,7 @@ export interface CommandSpec {
   flags?: readonly FlagSpec[];
   /** False: the command calls no server and has none of the connection flags. */
   client: boolean;
-  /** Changes something on the server. Adds --dry-run, which adds `validate_only` to every call except GET. */
+  /** Changes something on the server. Adds --dry-run, which adds `validate_only` to every call that is not a read. */
   mutates?: boolean;
   /** Changes something but does not support dry runs. Like `mutates`, it is rejected in a read-only context. */
   changes?: boolean;
