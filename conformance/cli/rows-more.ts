@@ -238,7 +238,7 @@ export const more: readonly CliRow[] = [
   {
     command: "purge",
     cases: [
-      { line: "purge", out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n" },
+      { line: "purge", out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n", err: /only whole files/ },
       { line: "purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*add --yes/ },
       { line: "purge --older-than 0s --dry-run", out: "would be done; nothing was changed (dry run)\n" },
     ],

@@ -194,14 +194,14 @@ export class Session {
    * Whether to go on with what cannot be undone. A person is asked; where there is none to ask, it takes --yes. `inScripts`: the line says
    * exactly what it deletes, so it works without --yes in a script too, except on a production server.
    */
-  async confirm(question: string, { inScripts = false } = {}): Promise<boolean> {
+  async confirm(question: string, { inScripts = false, preview = "--dry-run" } = {}): Promise<boolean> {
     if (this.yes || this.dryRun) return true;
     const { context } = this;
     const production = context?.production ? `production: ${context.name}` : "";
     if (!this.canAsk) {
       if (inScripts && !production) return true;
       const where = production ? ` (${production})` : "";
-      throw usageFailure(`${question}${where} There is no terminal to ask on`, "add --yes; or look first: --dry-run");
+      throw usageFailure(`${question}${where} There is no terminal to ask on`, `add --yes; or look first: ${preview}`);
     }
     const place = production ? `${this.errorColors.red(`[${production}]`)} ` : "";
     if (/^y(es)?$/i.test((await this.io.ask(`${place}${question} [y/N] `)).trim())) return true;

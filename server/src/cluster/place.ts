@@ -69,8 +69,9 @@ export async function findCluster(
   if (known !== undefined) return known;
   if (existsSync(resolve(dataDir, "identity"))) {
     if (cluster.founds || cluster.join.length === 0) return undefined; // a node that was alone so far
-    log.warn("--join has no effect: this node has data of its own; to join, start it with an empty data directory", {
+    log.warn("--join has no effect, because this node has data of its own", {
       data_dir: dataDir,
+      hint: "this is expected after corvo cluster recover or a restore. Otherwise, to join, start it with an empty data directory",
     });
     return undefined;
   }
@@ -170,7 +171,7 @@ export async function openMembership(
   if (known === undefined && stores.identity.shard === 0) {
     log.info("this node bootstraps a new cluster", {
       cluster_id: file.clusterId,
-      hint: "if it was to join another one: start it with an empty data directory, --bootstrap=false and --join URL",
+      hint: "this is expected for a first node, and after a recovery or a restore. To join another cluster instead, use an empty data directory, --bootstrap=false and --join URL",
     });
   }
   const { peerAddress, clientUrl } = options.cluster;

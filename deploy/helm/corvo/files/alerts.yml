@@ -24,7 +24,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The other nodes cannot reach {{ $labels.node }}."
-          description: "The cluster tolerates one failure fewer until this node is back."
+          description: "Bring it back before another node fails, because the cluster stops without a majority."
           runbook_url: docs/runbook.md#a-node-is-down
 
       - alert: CorvoScrapeFailing

@@ -259,7 +259,7 @@ const recover: CommandSpec = {
     if (dataDir === undefined) throw usageFailure("--data-dir is missing", "corvo cluster recover --data-dir data");
     const examine = flags.examine === true;
     const question = `Make a new cluster out of ${dataDir}? Its old cluster must never run again.`;
-    if (!examine && !(await session.confirm(question))) return exitCodes.failed;
+    if (!examine && !(await session.confirm(question, { preview: "--examine" }))) return exitCodes.failed;
     const { recoverCluster } = await session.io.load.backups();
     try {
       const found = await recoverCluster(dataDir, { examine });

@@ -115,8 +115,11 @@ const purge: CommandSpec = {
       "",
       `Finished jobs purged: ${jobs} (${completed} completed, ${dead} dead, ${cancelled} cancelled)`,
     );
-    if (jobs === 0 && ageMs === undefined && !session.dryRun && session.io.stdoutIsTty)
-      session.hint("to delete jobs before their retention expires: corvo purge --older-than 24h");
+    if (jobs === 0 && ageMs !== 0 && !session.dryRun)
+      session.hint(
+        "the server deletes only whole files, oldest first, so one job that has to stay keeps the space of many others. " +
+          "To free more, make a backup and purge with a shorter --older-than, which also deletes dead jobs",
+      );
   },
 };
 

@@ -27,20 +27,20 @@ export const warn = problem("warn");
 export const fail = problem("fail");
 
 const mib = 1024 * 1024;
-/** Below this, the server's reserve is soon used up, and it rejects new jobs. */
+/** Below this, the server's reserve is soon used up, and it rejects new jobs. A very small disk has a smaller reserve. */
 const freeBytesMin = 256 * mib;
 /** Free space needs attention when it is below this, and below a fifth of the disk. */
 const freeBytesLow = 2048 * mib;
 
 export const diskAdvice = [
-  "free space, enlarge the disk, or delete finished jobs with corvo purge; a full disk accepts no new jobs",
+  "free space, enlarge the disk, or delete finished jobs, including dead ones, with corvo purge; a full disk accepts no new jobs",
   "docs/runbook.md#the-disk-is-filling-up",
 ] as const;
 
 /** Judges the free space of a disk. `where` completes the sentence, like `on node-1`. */
 export function freeSpace(check: string, where: string, space: { freeBytes: number; totalBytes: number }): Finding {
   const words = `${byteText(space.freeBytes)} of ${byteText(space.totalBytes)} are free ${where}`;
-  if (space.freeBytes < freeBytesMin) return fail(check, words, ...diskAdvice);
+  if (space.freeBytes < Math.min(freeBytesMin, space.totalBytes / 5)) return fail(check, words, ...diskAdvice);
   return space.freeBytes < Math.min(freeBytesLow, space.totalBytes / 5)
     ? warn(check, words, ...diskAdvice)
     : ok(check, words);
