@@ -29,9 +29,14 @@ export class IgnoredInput {
     return [...this.listed.map(({ text }) => text), ...more].join("; ");
   }
 
-  /** The error of a strict server. */
-  get error(): BodyError {
-    const message = `${this.warning}. Correct the request, or start the server with --strict-requests=false`;
+  /** Whether the caller has asked for a dry run under a wrong name, and so expects that nothing changes. */
+  get meansDryRun(): boolean {
+    return this.listed.some(({ field }) => /^dry[-_]?run$/i.test(field));
+  }
+
+  /** Returns the error that rejects the request. */
+  error(remedy: string): BodyError {
+    const message = `${this.warning}. ${remedy}`;
     return new BodyError(message, undefined, { field: this.listed[0].field, reason: "INVALID_VALUE" });
   }
 }
