@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, type TestContext, test } from "vitest";
+import { expect, onTestFailed, type TestContext, test } from "vitest";
 import { parse } from "yaml";
 import { directoryOfShard } from "../../server/src/shards/directory.js";
 import { cleanUps } from "../../server/test/clean-up.js";
@@ -46,6 +46,8 @@ function shortened(rules: string): string {
 class Prometheus {
   /** The names of all alerts that were expected and did fire. */
   readonly proven = new Set<string>();
+  /** Why scrapes failed, when alerts were last expected. */
+  scrapeErrors: string[] = [];
   private sinceMs = Date.now();
 
   /** `names` has the name of each node by its address. */
@@ -69,7 +71,13 @@ class Prometheus {
 
   /** Waits until each of these alerts fires, once for its subject. */
   async expectFiring(...expected: string[]): Promise<void> {
-    const firing = async () => (await this.alerts()).filter((alert) => expected.includes(alert));
+    const firing = async () => {
+      const targets: Record<string, string>[] = (await this.rest.get("targets")).json.data.activeTargets;
+      this.scrapeErrors = targets.flatMap(({ scrapeUrl, lastError }) =>
+        lastError ? `${scrapeUrl}: ${lastError}` : [],
+      );
+      return (await this.alerts()).filter((alert) => expected.includes(alert));
+    };
     await expect.poll(firing, { interval: 500, timeout: patienceMs }).toEqual(expected.toSorted());
     for (const alert of expected) this.proven.add(alert.split(" ")[0]);
   }
@@ -113,6 +121,7 @@ async function startPrometheus(context: TestContext, nodes: ClusterNode[], singl
   });
   const names = new Map(nodes.map((node) => [addressOf(node), nameOf(node)]));
   const prometheus = new Prometheus(rest, names);
+  onTestFailed(() => console.log(prometheus.scrapeErrors));
   const scraped = () => prometheus.query("up == 1").catch(() => []);
   await expect.poll(scraped, { interval: 500 }).toHaveLength(nodes.length + 1);
   // Prometheus needs five seconds to find its targets, and the shortened rule rightly reports that it has none.
@@ -243,6 +252,7 @@ test.runIf(await canMakeDisks())(
     await Promise.all([second.kill(), third.kill()]);
     damage(second);
     const starting = second.start();
+    starting.catch(() => {}); // it is awaited only if the alerts fire
     await prometheus.expectFiring(
       "CorvoNoLeader corvo",
       `CorvoNodeDown ${nameOf(third)}`,
