@@ -169,7 +169,7 @@ export async function startServer(
     await groups[0].namespaces.catchUp();
     const observers = closers.add(await observe(groups));
     closers.add(startTimers(groups));
-    const { reclaimers } = closers.add(startReclaiming(groups));
+    const { reclaimer } = closers.add(startReclaiming(groups));
     closers.add(startArtifactSweeps(groups));
     void early?.close();
     const listening = closers.add(await listen(groups, observers, restart, port));
@@ -187,7 +187,7 @@ export async function startServer(
       ...shards.map(({ replica }) => replica),
       ...shards.flatMap(({ bulk }) => bulk ?? []),
       ...observers.background,
-      ...reclaimers,
+      reclaimer,
       ...shards.flatMap(({ view }) => view ?? []),
     ];
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);

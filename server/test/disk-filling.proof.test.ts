@@ -1,6 +1,6 @@
 // Fills the disk of a real server 20 times with different loads, and restarts it each time. The server must start, hand out every
 // job that it has acknowledged, and accept jobs again without anyone deleting files. Mounting the disks needs root on Linux.
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -134,7 +134,14 @@ test.runIf(canMountDisks()).each(rounds)(
     // A single accepted job would not show that the space has really been freed.
     for (const goal = added + (shards * fileMiB * mib) / 2 / (payloadBytes + resultBytes); added < goal; )
       for (const client of clients) {
-        await expect.poll(() => add(client), { interval: 100 }).toBe(true);
+        await expect
+          .poll(() => add(client), { interval: 100 })
+          .toBe(true)
+          .catch((cause) => {
+            throw new Error(`The server accepts no jobs. Its files, in KiB:\n${execFileSync("du", ["-ak", disk])}`, {
+              cause,
+            });
+          });
         await drain(client);
       }
     expect(unfinished.size).toBe(0);

@@ -97,20 +97,20 @@ export class Snapshotter {
   /**
    * Call it regularly while disk space is short. It deletes the fallback snapshot and all of the log that the latest snapshot
    * contains, and writes a new snapshot for the next call. By then followers have those entries, so they do not need a copy.
-   * Returns false if there was no room for the new snapshot.
+   * If the snapshot does not fit, it calls `makeRoom`, and tries once more if that returns true.
    */
-  async freeSpace(): Promise<boolean> {
+  async freeSpace(makeRoom: () => Promise<boolean>): Promise<void> {
     const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
     const { clock, engine, onFatal } = this.o;
-    if (isBusy()) return true;
+    if (isBusy()) return;
     this.trimming = this.trim().catch(onFatal);
     await this.trimming;
     const startMs = clock.monotonicMs();
-    if (isBusy() || startMs < this.restUntilMs) return true;
+    if (isBusy() || startMs < this.restUntilMs) return;
     const index = engine.appliedIndex;
     await this.cut({ isQuiet: true });
+    if ((this.latest?.index ?? 1) < index && (await makeRoom()) && !isBusy()) await this.cut({ isQuiet: true });
     this.restUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
-    return (this.latest?.index ?? 1) >= index;
   }
 
   private async trim(): Promise<void> {

@@ -54,6 +54,8 @@ export class Shard {
   private readonly clock: Clock;
   /** It is created when the first bulk task may have to run. */
   bulk: BulkRunner | undefined;
+  /** While it is true, the shard leaves free disk space to a snapshot instead of renewing its reserves. */
+  isRefillPaused = false;
   private readonly stopRefilling: () => void;
 
   constructor(
@@ -71,6 +73,7 @@ export class Shard {
     this.log = log;
     this.clock = options.clock;
     this.stopRefilling = repeat(options.clock, refillMs, () => {
+      if (this.isRefillPaused) return;
       stores.space.refill().catch((cause: Error) => log.warn("cannot fill the disk reserve", { error: cause.message }));
     });
   }

@@ -1,6 +1,7 @@
 // Frees disk space when it runs short, by giving up whatever the server can do without: first the search index, then expired and
 // deleted jobs, then the older snapshot and the log that the newest snapshot contains. It never deletes a job whose retention has
-// not expired; only an operator does that, with `corvo purge`. Each shard has its own reclaimer, and they all watch the same disk.
+// not expired; only an operator does that, with `corvo purge`. The shards share one disk, so they take turns:
+// their snapshots could otherwise keep each other from fitting for ever.
 import { repeat } from "@corvo/protocol";
 import type { Group, Groups } from "../group.js";
 import { freeBytesOf } from "../startup/free-space.js";
@@ -23,44 +24,42 @@ export async function spareBytes(options: ServerOptions): Promise<number> {
   return freeBytes - 1.5 * shards * Math.max(logSegmentBytes, archiveReserveBytes);
 }
 
-/** Starts the retention and the reclaimer of each shard. */
-export function startReclaiming(groups: Groups): { reclaimers: Reclaimer[]; close(): Promise<void> } {
-  const stops: (() => void)[] = [];
-  const reclaimers = groups.map((group) => {
-    const retention = new Retention(group);
-    const reclaimer = new Reclaimer(group, retention);
-    stops.push(
-      repeat(group.clock, retention.intervalMs, () => retention.purge()),
-      repeat(group.clock, checkIntervalMs, () => {
-        retention.catchUp();
-        reclaimer.check();
-      }),
-    );
-    return reclaimer;
-  });
+/** Starts the retention of each shard, and the reclaimer. */
+export function startReclaiming(groups: Groups): { reclaimer: Reclaimer; close(): Promise<void> } {
+  const [{ clock }] = groups;
+  const parts = groups.map((group): Part => ({ group, retention: new Retention(group), rebuildAfterMs: 0 }));
+  const reclaimer = new Reclaimer(parts);
+  const stops = [
+    ...parts.map(({ retention }) => repeat(clock, retention.intervalMs, () => retention.purge())),
+    repeat(clock, checkIntervalMs, () => {
+      for (const { retention } of parts) retention.catchUp();
+      reclaimer.check();
+    }),
+  ];
   const close = async (): Promise<void> => {
     for (const stop of stops) stop();
-    await Promise.all(reclaimers.map((one) => one.whenIdle()));
+    await reclaimer.whenIdle();
   };
-  return { reclaimers, close };
+  return { reclaimer, close };
+}
+
+/** What the reclaimer keeps for one shard. */
+interface Part {
+  readonly group: Pick<Group, "shard" | "options" | "clock">;
+  readonly retention: Retention;
+  rebuildAfterMs: number;
 }
 
 class Reclaimer {
   private running: Promise<void> | undefined;
-  private rebuildAfterMs = 0;
 
-  constructor(
-    private readonly group: Pick<Group, "shard" | "shards" | "options" | "clock">,
-    private readonly retention: Retention,
-  ) {}
+  constructor(private readonly parts: readonly Part[]) {}
 
   /** Call it every second. */
   check(): void {
-    this.running ??= this.checkOnce()
-      .catch((error: Error) => this.group.shard.log.warn("could not free disk space", { error: error.message }))
-      .finally(() => {
-        this.running = undefined;
-      });
+    this.running ??= this.checkAll().finally(() => {
+      this.running = undefined;
+    });
   }
 
   get isIdle(): boolean {
@@ -71,32 +70,52 @@ class Reclaimer {
     await this.running;
   }
 
-  private async checkOnce(): Promise<void> {
-    const { shard, options } = this.group;
-    const spare = await spareBytes(options);
-    if (spare >= 0 && !shard.isDiskFull) return this.restoreIndex(spare);
-    this.retention.freeSpace();
-    await this.dropIndex();
+  private async checkAll(): Promise<void> {
+    // Every shard gives up its search index before any of them needs room for a snapshot.
+    const short: Part[] = [];
+    for (const part of this.parts)
+      await this.attempt(part, async () => (await giveUpDerivedData(part)) && short.push(part));
+    for (const part of short) await this.attempt(part, () => this.shortenLog(part));
+  }
+
+  private async attempt({ group }: Part, work: () => Promise<unknown>): Promise<void> {
+    await work().catch((error: Error) => group.shard.log.warn("could not free disk space", { error: error.message }));
+  }
+
+  private async shortenLog({ group: { shard, options } }: Part): Promise<void> {
     // The log is deleted by whole segments, so a snapshot gains nothing while the log has only one.
     if (!shard.isDiskFull && shard.stores.log.bytes <= options.logSegmentBytes) return;
-    const hadRoom = await shard.snapshotter.freeSpace();
-    if (!hadRoom && shard.isDiskFull) await shard.archive.releaseReserve();
+    const shards = this.parts.map(({ group }) => group.shard);
+    try {
+      await shard.snapshotter.freeSpace(async () => {
+        if (!shard.isDiskFull) return false;
+        for (const one of shards) one.isRefillPaused = true;
+        await Promise.all(shards.map(({ archive }) => archive.releaseReserve()));
+        return true;
+      });
+    } finally {
+      for (const one of shards) one.isRefillPaused = false;
+    }
   }
+}
 
-  private async dropIndex(): Promise<void> {
-    const { view, log } = this.group.shard;
-    if (view === undefined || view.isSuspended) return;
-    const isFirst = !this.group.shards.some((one) => one.view?.isSuspended);
+/** Returns whether disk space is short. If it is not, the shard gets its search index back when that fits. */
+async function giveUpDerivedData(part: Part): Promise<boolean> {
+  const { shard, options, clock } = part.group;
+  const { view, log, archive, replica } = shard;
+  const spare = await spareBytes(options);
+  if (spare < 0 || shard.isDiskFull) {
+    part.retention.freeSpace();
+    if (view === undefined || view.isSuspended) return true;
     await view.suspend();
-    this.rebuildAfterMs = this.group.clock.monotonicMs() + rebuildPauseMs;
-    if (isFirst) log.warn(indexDeletedMessage);
+    part.rebuildAfterMs = clock.monotonicMs() + rebuildPauseMs;
+    log.warn(indexDeletedMessage);
+    return true;
   }
-
-  private restoreIndex(spare: number): void {
-    const { view, log, archive, replica } = this.group.shard;
-    if (!view?.isSuspended || this.group.clock.monotonicMs() < this.rebuildAfterMs) return;
-    if (spare < indexBytesPerByte * (archive.bytes + replica.memoryBytes)) return;
+  const fits = spare >= indexBytesPerByte * (archive.bytes + replica.memoryBytes);
+  if (view?.isSuspended && fits && clock.monotonicMs() >= part.rebuildAfterMs) {
     log.info("rebuilding the search index, because the disk has room again");
     view.rebuild().catch(() => {}); // the view logs its error and tries again
   }
+  return false;
 }
