@@ -97,7 +97,9 @@ describe("credentials", () => {
 describe("an open server", () => {
   it("says so, closes with the first key and stays closed, also when it starts again", async () => {
     const open = await serve(withoutSearch);
-    expect(open.lines.some((line) => line.includes("only programs on this machine have access"))).toBe(true);
+    expect(open.lines.some((line) => line.includes("authentication is off: local clients have admin access"))).toBe(
+      true,
+    );
     expect((await call("GET", "/auth/status", undefined, {}, open.url)).json).toEqual({
       admin_password_set: false,
       open: true,

@@ -18,7 +18,7 @@ test.each([
   expect((await server.rest.get("/healthz")).status).toBe(200);
   const lines = server.lines.join("\n");
   expect(lines).not.toContain("clean_stop");
-  expect(lines).toContain("meaning=a new server, nothing to recover");
+  expect(lines).toContain("starting with an empty data directory");
   await server.stop();
 });
 

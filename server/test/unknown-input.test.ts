@@ -47,18 +47,18 @@ test.each<[path: string, body: object, warning: string | undefined]>([
   expect(headers["corvo-warning"]).toBe(warning);
 });
 
-test("a mistyped dry run, or an unknown field in a call that deletes many jobs, is always rejected", async () => {
+test("a mistyped dry run, or an unknown field in a purge or a clear, is always rejected", async () => {
   const { rest } = server;
   const id = await rest.add("kept");
   const responses = [
     await rest.post(`jobs/${id}/cancel`, { dry_run: true }),
     await rest.delete("queues/kept?dryRun=true"),
     await rest.post("queues/kept/clear", { state: "dead" }),
-    await rest.post("jobs/bulk", { action: "delete", job_ids: [id], only: "dead" }),
+    await rest.post("jobs/bulk", { action: "delete", job_ids: [id], dry_run: true }),
     await rest.post("admin/purge", { older_than: "0s", queue: "other" }),
   ];
   expect(responses.map(({ status, json }) => `${status} ${json.field}`)).toEqual(
-    ["dry_run", "dryRun", "state", "only", "queue"].map((field) => `400 ${field}`),
+    ["dry_run", "dryRun", "state", "dry_run", "queue"].map((field) => `400 ${field}`),
   );
   expect(responses[0].json.error).toContain("set validate_only");
   expect((await rest.get(`jobs/${id}`)).json.state).toBe("pending");

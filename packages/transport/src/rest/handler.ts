@@ -45,7 +45,7 @@ export interface RestOptions {
   payloadBytesMax?: number;
   /** True: unknown fields and values are an error. Default: false, and they are listed in the header `Corvo-Warning`. */
   strict?: boolean;
-  /** Methods that delete many jobs. They reject unknown input even without `strict`. */
+  /** Methods that delete many jobs without a filter. They reject unknown input even without `strict`. */
   destructive?: readonly DescMethod[];
   /**
    * Authenticates callers. It receives the path of the method, for example `/corvo.v1.WorkerService/Enqueue`, for every
