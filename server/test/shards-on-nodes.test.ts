@@ -114,9 +114,16 @@ test("the leaders are spread evenly, and every node shows them", async () => {
 describe("any node takes any call", () => {
   /** Runs a check for each node and namespace. `leader` is the URL of the shard's leader if that is another node. */
   async function everywhere(check: (node: TestServer, namespace: string, leader?: string) => Promise<void>) {
-    for (const [shard, leader] of (await evenLeaders()).entries())
-      for (const node of nodes)
-        await check(node, namespaces[shard], node === nodes[leader] ? undefined : nodes[leader].url);
+    const leaders = await evenLeaders();
+    try {
+      for (const [shard, leader] of leaders.entries())
+        for (const node of nodes)
+          await check(node, namespaces[shard], node === nodes[leader] ? undefined : nodes[leader].url);
+    } catch (cause) {
+      // The cluster may move a leader at any time, and the checks were then told a wrong one.
+      if (`${await evenLeaders()}` === `${leaders}`) throw cause;
+      await everywhere(check);
+    }
   }
 
   test("over REST and RPC, and names the shard's leader if it has forwarded the call", async () => {
