@@ -4,7 +4,7 @@ import asyncio
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
@@ -288,6 +288,31 @@ async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -
     worker = corvo.Worker(client, [double]).use(plus_one).use(times_ten)
     async with worker:
         assert await client.call(double, 1, timeout=60) == 21
+
+
+@pytest.mark.parametrize("fails", [False, True])
+async def test_around_job_runs_on_the_thread_of_the_handler(client: corvo.Client, queue: str, fails: bool) -> None:
+    seen: list[tuple[str, int]] = []
+
+    @contextmanager
+    def around(job: Any) -> Iterator[None]:
+        seen.append((type(job).__name__, threading.get_ident()))
+        try:
+            yield
+        finally:
+            seen.append(("after", threading.get_ident()))
+
+    @corvo.job(queue, max_attempts=1)
+    def blocking(task: None) -> None:
+        seen.append(("handler", threading.get_ident()))
+        assert not fails
+
+    async with corvo.Worker(client, [blocking], around_job=around):
+        job = await client.finished((await client.enqueue(blocking, None)).id, timeout=60)
+    assert job.state == ("dead" if fails else "completed")
+    thread = seen[0][1]
+    assert thread != threading.get_ident()
+    assert seen == [("SyncJob", thread), ("handler", thread), ("after", thread)]
 
 
 async def test_an_outcome_that_cannot_be_sent_fails_the_attempt(client: corvo.Client, queue: str) -> None:

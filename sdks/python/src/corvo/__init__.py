@@ -8,7 +8,7 @@ async with corvo.connect() as client, corvo.Worker(client, [resize]):
 """
 
 from .admin_calls import ClusterStatus, NodeInfo, Restored, ServerInfo
-from .attempt import Middleware
+from .attempt import AroundJob, Middleware
 from .client import Client, connect
 from .connection import SDK_VERSION as __version__
 from .delivery import Job, SyncJob
@@ -47,6 +47,7 @@ from .worker_options import WorkerEvent, log_event
 __all__ = [
     "Acked",
     "Agent",
+    "AroundJob",
     "Batch",
     "BudgetExceededError",
     "CallTimeoutError",

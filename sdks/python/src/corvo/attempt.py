@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import traceback
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-from .delivery import Job
+from .delivery import Job, SyncJob
 from .errors import JobCancelledError
 from .job import JobDefinition, OnError
 from .outcome import Done, Failed, Outcome, text_of
@@ -16,6 +17,8 @@ from .trace import in_trace
 Next = Callable[[], Awaitable[Any]]
 Middleware = Callable[[Job[Any, Any], Next], Awaitable[Any]]
 """`async def m(job, call_next)` calls the handler by `await call_next()`, and returns the result of the attempt."""
+AroundJob = Callable[[Job[Any, Any] | SyncJob[Any, Any]], AbstractContextManager[Any]]
+"""Makes a context manager that is entered around a handler, on the handler's own thread. See `Worker`."""
 Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
 TEXT_MAX = 64 * 1024
@@ -58,6 +61,14 @@ async def attempt(
     except BaseException as error:  # noqa: BLE001 - `SystemExit` would end each worker that gets the job
         return Failed(error)
     return returned if isinstance(returned, Outcome) else Done(returned)
+
+
+async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], around: AroundJob | None = None) -> Any:
+    """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
+    given = job if definition.is_async else job.for_thread()
+    with around(given) if around else nullcontext():
+        returned = definition(*(job.payload, given)[: definition.takes])
+        return await returned if definition.is_async else returned
 
 
 def _outcome_in(error: Exception) -> Outcome | None:

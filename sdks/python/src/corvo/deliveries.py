@@ -13,7 +13,7 @@ from typing import Any
 from corvo.v1 import worker_pb2 as pb
 
 from .acks import AckSender, ack_item
-from .attempt import Middleware, attempt, judged
+from .attempt import AroundJob, Middleware, attempt, call_handler, judged
 from .client import Client
 from .connection import Connection
 from .delivery import Job, Standing
@@ -27,6 +27,7 @@ from .process import Processes
 from .reports import report
 from .servers import Servers
 from .threads import HandlerThreads, keep, post, until
+from .wire import run
 from .worker_options import WorkerEvent, WorkerOptions
 
 _LAST_ANSWER_S = 0.25
@@ -65,6 +66,7 @@ class Handling:
     middleware: Sequence[Middleware]
     on_error: OnError | None
     state: Any
+    around: AroundJob | None
 
 
 class Deliveries:
@@ -98,7 +100,7 @@ class Deliveries:
         self._fetching = True
         self._finishing = False
         self._acks = AckSender(FrameLine(connection, servers), options, self._settled)
-        self._processes = Processes()
+        self._processes = Processes(handling.around)
         self.fetcher = Fetcher(
             FrameLine(connection, servers), options, list(handling.definitions), self._granted, self._fetched
         )
@@ -204,8 +206,8 @@ class Deliveries:
         if definition.process:
             return await self.threads.run(self._processes.run, definition, job.for_thread(), job._standing)
         if definition.is_async:
-            return await definition(*(job.payload, job)[: definition.takes])
-        return await self.threads.run(definition, *(job.payload, job.for_thread())[: definition.takes])
+            return await call_handler(definition, job, self._handling.around)
+        return await self.threads.run(lambda: run(call_handler(definition, job, self._handling.around)))
 
     def _end(self, delivery: _Delivery, outcome: Outcome) -> None:
         """A handler has returned, or raised."""

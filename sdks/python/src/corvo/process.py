@@ -10,6 +10,7 @@ import signal
 import sys
 import threading
 from collections.abc import AsyncGenerator, Iterable, Iterator
+from functools import partial
 from multiprocessing.connection import Connection as Pipe
 from typing import Any, TypeVar
 
@@ -17,7 +18,7 @@ from google.protobuf.message import Message
 
 from corvo.v1.worker_pb2 import FetchBatchJob, StepResponse
 
-from .attempt import attempt, described
+from .attempt import AroundJob, attempt, call_handler, described
 from .connection import Connection
 from .delivery import Job, Standing, SyncJob
 from .errors import CorvoError, JobCancelledError
@@ -44,7 +45,8 @@ def place_of(definition: JobDefinition[Any, Any]) -> tuple[str, str]:
 class Processes:
     """One process per running job. They are kept for the next ones. Each method is called in the thread of a job."""
 
-    def __init__(self) -> None:
+    def __init__(self, around: AroundJob | None) -> None:
+        self._around = around
         self._idle: list[_Process] = []
         self._busy: set[_Process] = set()
 
@@ -54,7 +56,7 @@ class Processes:
         self._busy.add(process)
         standing.on_cancel = process.cancel
         try:
-            outcome = process.work(definition, job)
+            outcome = process.work(definition, job, self._around)
         except (EOFError, OSError):
             process.kill()
             code = process.exit_code
@@ -92,9 +94,9 @@ class _Process:
             self._process.start()
         other.close()
 
-    def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any]) -> Outcome:
+    def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], around: AroundJob | None) -> Outcome:
         self.jobs += 1
-        self._pipe.send((*place_of(definition), job._message.SerializeToString()))
+        self._pipe.send((*place_of(definition), job._message.SerializeToString(), pickle.dumps(around)))
         while True:
             message = self._pipe.recv()
             if isinstance(message, Outcome):
@@ -191,28 +193,23 @@ def _serve(pipe: Pipe) -> None:
 def _do_jobs(pipe: Pipe, standing: Standing) -> None:
     while True:
         try:
-            module, name, message = pipe.recv()
+            module, name, message, pickled_hook = pipe.recv()
         except EOFError:
             return
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
+        around = pickle.loads(pickled_hook)  # after the import above, which may set up what the hook needs
         wire = _Forwarding(pipe)
         connection = Connection(wire, tries=1)
         standing.acknowledged = False
         job: Job[Any, Any] = Job(
             FetchBatchJob.FromString(message), definition.payload.decode, connection, None, standing
         )
-        outcome = asyncio.run(attempt(definition, job, _execute))
+        outcome = asyncio.run(attempt(definition, job, partial(call_handler, around=around)))
         wire.end()
         if standing.cancelled and isinstance(outcome, Failed):  # also if the signal did not come from the worker
             outcome = Release()
         standing.cancelled = None
         pipe.send(_sendable(outcome))
-
-
-async def _execute(definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
-    if definition.is_async:
-        return await definition(*(job.payload, job)[: definition.takes])
-    return definition(*(job.payload, job.for_thread())[: definition.takes])
 
 
 def _sendable(outcome: Outcome) -> Outcome:
@@ -230,7 +227,7 @@ def _sendable(outcome: Outcome) -> Outcome:
     return outcome
 
 
-def by_queue(jobs: Iterable[JobDefinition[Any, Any]]) -> dict[str, JobDefinition[Any, Any]]:
+def by_queue(jobs: Iterable[JobDefinition[Any, Any]], around: AroundJob | None) -> dict[str, JobDefinition[Any, Any]]:
     """What a worker does. Raises if a job cannot run in it."""
     found: dict[str, JobDefinition[Any, Any]] = {}
     for one in jobs:
@@ -240,6 +237,11 @@ def by_queue(jobs: Iterable[JobDefinition[Any, Any]]) -> dict[str, JobDefinition
             raise ValueError(f"queue {one.queue!r} has two handlers")
         if one.process:
             place_of(one)
+            try:
+                pickle.dumps(around)
+            except (pickle.PicklingError, AttributeError, TypeError) as error:
+                remedy = "so around_job must be a function at the top level of a module"
+                raise TypeError(f"job {one.queue!r} has process=True, {remedy}") from error
         found[one.queue] = one
     if not 1 <= len(found) <= 100:
         raise ValueError(f"a worker serves 1 to 100 queues, not {len(found)}")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, TypeVar
 
 from google.protobuf.json_format import MessageToDict
@@ -14,7 +15,7 @@ from google.protobuf.message import Message
 
 from corvo.v1 import worker_pb2 as pb
 
-from .attempt import Middleware, attempt
+from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
 from .connection import Connection
 from .delivery import Job, Standing
@@ -197,6 +198,7 @@ async def work(
     tags: dict[str, Any] | None = None,
     on_error: OnError | None = None,
     middleware: Sequence[Middleware] = (),
+    around_job: AroundJob | None = None,
 ) -> Worked:
     """Does one job as a worker would, without a server. Payload and result go through JSON.
 
@@ -205,7 +207,7 @@ async def work(
         checkpoint: What an earlier attempt stored.
         attempt_number: Which attempt this is.
         tags: Labels of the job.
-        on_error, middleware: Those of the worker.
+        on_error, middleware, around_job: Those of the worker.
     """
     wire = _Recording()
     message = pb.FetchBatchJob(
@@ -221,7 +223,7 @@ async def work(
         agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
     )
     held: Job[In, Any] = Job(message, job.payload.decode, Connection(wire), state, Standing())
-    outcome = await attempt(job, held, _execute, middleware, on_error)
+    outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
     record = wire.record
     outcome = record.ended or outcome  # after such a step, the end of the handler counts for nothing
     result = record.result
@@ -244,12 +246,6 @@ async def work(
 
 
 _WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail"}
-
-
-async def _execute(definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
-    if definition.is_async:
-        return await definition(*(job.payload, job)[: definition.takes])
-    return definition(*(job.payload, job.for_thread())[: definition.takes])
 
 
 def _error_of(outcome: Outcome) -> BaseException | None:

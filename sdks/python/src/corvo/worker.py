@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Any, Literal, Self
 
-from .attempt import Middleware
+from .attempt import AroundJob, Middleware
 from .client import Client
 from .deliveries import Deliveries, Handling
 from .durations import Duration
@@ -44,6 +44,7 @@ class Worker:
         hostname: str | None = None,
         health: str | None = None,
         lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
+        around_job: AroundJob | None = None,
         on_error: OnError | None = None,
         on_event: Callable[[WorkerEvent], None] = log_event,
     ) -> None:
@@ -65,6 +66,10 @@ class Worker:
             worker_id, hostname: Shown to operators, at most 255 bytes. Default: `host:pid` and the host.
             health: Address for `/livez`, `/readyz` and `/metrics`, for example `:8081`. Default: none.
             lifespan: Makes what handlers share, for example a connection pool; they find it in `job.state`.
+            around_job: Takes the job and returns a context manager, which the worker enters around each handler on the
+                handler's own thread or process. Use it for thread-local state, such as Django's database connections.
+                It gets a `SyncJob` for a `def` handler, and a `Job` for an `async def` handler, where it runs on the
+                event loop. An exception from it fails the attempt.
             on_error: For exceptions for which the job has no rule. See `job`.
             on_event: Called from several threads. Default: logs warnings with the logger `corvo`.
 
@@ -76,7 +81,8 @@ class Worker:
         self._options = worker_options(
             concurrency, prefetch, lease, wait, order, shutdown_timeout, worker_id, hostname, self._told
         )
-        self._definitions = by_queue(jobs)
+        self._definitions = by_queue(jobs, around_job)
+        self._around_job = around_job
         self._on_event = on_event
         self._on_error = on_error
         self._signals = signals
@@ -136,7 +142,7 @@ class Worker:
         connection, servers = self._client._connection, self._client._connection.servers
         if servers is None:
             raise TypeError("a worker needs a client with a server: see corvo.connect")
-        handling = Handling(self._definitions, self._middleware, self._on_error, state)
+        handling = Handling(self._definitions, self._middleware, self._on_error, state, self._around_job)
         jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
         queues = list(self._definitions)
         beats = Heartbeats(
