@@ -1,6 +1,7 @@
 import { type ExecFileOptions, execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { machine } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -77,6 +78,33 @@ async function findProgram({ skip }: TestContext, [name, probe]: string[], conda
     run("micromamba", ["create", ...flags, into, condaPackage]),
   ).catch(() => skip(`${name} is not on the PATH, and micromamba is missing or could not install it`));
   return join(folder, "bin", name);
+}
+
+/**
+ * Unpacks Debian packages, and those of their dependencies that this machine lacks, into the cache. Nothing is installed
+ * on the machine, so no service starts. Returns the folder that stands for `/`, and the environment in which the
+ * programs find their libraries.
+ */
+export async function unpackDebian(...packages: string[]): Promise<{ folder: string; env: NodeJS.ProcessEnv }> {
+  const folder = await install(`debian-${packages.join("-")}`, async (into) => {
+    const download = async (): Promise<void> => {
+      const { stdout } = await run("apt-get", ["install", "--simulate", "--no-install-recommends", ...packages]);
+      const missing = [...stdout.matchAll(/^Inst (\S+)/gm)].map(([, name]) => name);
+      await run("apt-get", ["download", ...new Set([...packages, ...missing])], { cwd: into });
+    };
+    mkdirSync(into, { recursive: true });
+    await download()
+      .catch(() => run("apt-get", ["update"]).then(download))
+      .catch((cause) => {
+        throw new Error(`This test needs Debian's ${packages.join(", ")}. Run "sudo apt-get update".`, { cause });
+      });
+    for (const file of readdirSync(into)) {
+      await run("dpkg-deb", ["--extract", file, "."], { cwd: into });
+      rmSync(join(into, file));
+    }
+  });
+  const libraries = ["lib", "usr/lib"].map((path) => join(folder, path, `${machine()}-linux-gnu`));
+  return { folder, env: { ...process.env, LD_LIBRARY_PATH: libraries.join(":") } };
 }
 
 export const works = (program: string, ...args: string[]): Promise<boolean> =>
