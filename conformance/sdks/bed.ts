@@ -58,6 +58,15 @@ export class Bed {
       .join(",");
   }
 
+  /** Returns `host:port` of each server: of the server itself with `direct`, and otherwise of its network that can fail. */
+  addresses(direct: boolean): string[] {
+    return this.servers.map(({ port, net }) => `127.0.0.1:${direct ? port : net.port}`);
+  }
+
+  freeze(isFrozen: boolean): void {
+    for (const server of this.servers) server.freeze(isFrozen);
+  }
+
   /** What the network to each server does from now on. */
   setWeather(weather: Weather): void {
     for (const { net } of this.servers) net.set(weather);
@@ -119,10 +128,19 @@ export class Bed {
     return queues.find(({ name }) => name === queue)?.pending ?? 0;
   }
 
-  /** Returns the sum of a metric over all nodes that run. */
+  /** Reads the metrics of all nodes that run. The result sums the samples of a metric whose labels contain a text. */
+  async metrics(): Promise<(name: string, label?: string) => number> {
+    const running = this.servers.filter(({ runs }) => runs);
+    const text = (await Promise.all(running.map(async (one) => (await one.call("GET", "metrics")).text()))).join("\n");
+    return (name, label = "") => {
+      if (!text.includes(`# TYPE ${name} `)) throw new Error(`the server has no metric ${name}`);
+      const samples = [...text.matchAll(new RegExp(`^${name}({.*})? (\\d+)$`, "gm"))];
+      return samples.reduce((sum, [, labels = "", value]) => sum + (labels.includes(label) ? Number(value) : 0), 0);
+    };
+  }
+
   async metric(name: string): Promise<number> {
-    const counts = await Promise.all(this.servers.filter(({ runs }) => runs).map((one) => one.metric(name)));
-    return counts.reduce((sum, count) => sum + count, 0);
+    return (await this.metrics())(name);
   }
 
   /** Brings killed nodes back, and deletes what a case has made: `queues/…`, `schedules/…`, `budgets/queue/…`. */
@@ -143,7 +161,7 @@ export class Bed {
   }
 
   /** Sends a request in the namespace of the cases. */
-  private call(method: string, path: string, body?: unknown): Promise<Response> {
+  call(method: string, path: string, body?: unknown): Promise<Response> {
     return this.running.call(method, path, body, this.namespace);
   }
 }

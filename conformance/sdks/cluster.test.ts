@@ -3,17 +3,19 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
-import { type Case, hasStep, readCases } from "./case.js";
+import { type Case, hasStep, isAboutDeployment, needsCluster, readCases } from "./case.js";
 import { driverNames, playCases, sdkNames } from "./suite.js";
 
-const cases = readCases();
+const cases = readCases().filter((one) => needsCluster(one) || !isAboutDeployment(one));
 
 /**
  * The TypeScript SDK plays each case that kills the leader (of those that differ only in a verb, the one for `ack`), and
- * the other SDKs play the worker's. All of them follow a leader, and avoid a URL that leads to another server.
+ * the other SDKs play the worker's. All of them follow a leader, and avoid a URL that leads to another server,
+ * and work behind HAProxy.
  */
 function isSampled(one: Case, driver: string): boolean {
   const { verb = "ack", url = "another server" } = one.given;
+  if (isAboutDeployment(one)) return one.given.http2 === true && one.given.fail === "hang";
   if (hasStep(one, "follower")) return url === "another server";
   return hasStep(one, "killLeader") && verb === "ack" && (driver === "typescript" || hasStep(one, "work"));
 }

@@ -17,7 +17,7 @@ export const runnerKey = "conformance-runner";
 /** `corvo dev` with a virtual clock, in a process of its own, behind a network that can fail. */
 export class DevServer {
   net!: FaultyProxy;
-  private port = 0;
+  port = 0;
   private child: ChildProcess | undefined;
   /** Of its next start. */
   flags = ["--bind", "127.0.0.1:0"];
@@ -47,7 +47,7 @@ export class DevServer {
     this.port = Number(new URL((JSON.parse(line) as { url: string }).url).port);
   }
 
-  /** A request that does not go over the failing network. */
+  /** Sends a request that does not go over the failing network. A body that is a string is sent as it is. */
   call(method: string, path: string, body?: unknown, namespace?: string): Promise<Response> {
     return fetch(`http://127.0.0.1:${this.port}/api/v1/${path}`, {
       method,
@@ -56,16 +56,13 @@ export class DevServer {
         "x-api-key": runnerKey,
         ...(namespace && { "x-corvo-namespace": namespace }),
       },
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
     });
   }
 
-  /** Returns the sum of a metric over all its labels. */
-  async metric(name: string): Promise<number> {
-    const metrics = await (await this.call("GET", "metrics")).text();
-    if (!metrics.includes(`# TYPE ${name} `)) throw new Error(`the server has no metric ${name}`);
-    const samples = [...metrics.matchAll(new RegExp(`^${name}(?:{.*})? (\\d+)$`, "gm"))];
-    return samples.reduce((sum, [, value]) => sum + Number(value), 0);
+  /** A frozen process keeps its connections open and answers nothing. */
+  freeze(isFrozen: boolean): void {
+    this.child?.kill(isFrozen ? "SIGSTOP" : "SIGCONT");
   }
 
   async stop(signal: NodeJS.Signals): Promise<void> {

@@ -1,4 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { constants } from "node:os";
 import { createInterface } from "node:readline";
 import { onLines } from "./lines.js";
 import { difference } from "./values.js";
@@ -33,7 +35,7 @@ export interface Driver {
 export interface Prepared {
   command: string;
   args?: readonly string[];
-  env?: Readonly<Record<string, string>>;
+  env?: Readonly<Record<string, string | undefined>>;
 }
 
 interface Waiting {
@@ -48,46 +50,75 @@ export class ProcessDriver implements Driver {
   private waiting: Waiting[] = [];
   private lastId = 0;
   private over: string | undefined;
-  private readonly exit: Promise<void>;
+  private lastLogs = "";
+  /** Resolves with the exit status as a shell reports it: a signal's number is added to 128. */
+  readonly exit: Promise<number>;
 
   private constructor(
     readonly name: string,
     private readonly child: ChildProcess,
+    private readonly prepared: Prepared,
+    private readonly root: string,
     private readonly log: (line: string) => void,
     private readonly heard?: (event: DriverEvent) => void,
   ) {
     onLines(child.stdout as NodeJS.ReadableStream, (line) => this.receive(line));
-    createInterface({ input: child.stderr as NodeJS.ReadableStream }).on("line", (line) => log(`${name} ! ${line}`));
+    createInterface({ input: child.stderr as NodeJS.ReadableStream }).on("line", (line) => {
+      log(`${name} ! ${line}`);
+      this.lastLogs = `${this.lastLogs}\n${line}`.slice(-1000);
+    });
     child.stdin?.on("error", () => {}); // its exit says more
     this.exit = new Promise((resolve) => {
-      const end = (why: string): void => {
+      const end = (why: string, status: number): void => {
         this.over ??= `the driver has ended: ${why}`;
         for (const answer of this.answers.values()) answer({ error: { reason: "CRASH", message: this.over } });
         this.answers.clear();
-        resolve();
+        resolve(status);
       };
-      child.once("error", (error) => end(error.message));
-      child.once("exit", (code, signal) => end(`exit code ${code ?? signal}`));
+      child.once("error", (error) => end(error.message, 127));
+      child.once("close", (code, signal) =>
+        end(`exit code ${code ?? signal}; ${this.lastLogs}`, code ?? 128 + constants.signals[signal!]),
+      );
     });
   }
 
   /** `heard` gets all events, in place of `event`. */
   static async start(
     name: string,
-    { command, args = [], env }: Prepared,
+    prepared: Prepared,
     root: string,
     log: (line: string) => void = () => {},
     heard?: (event: DriverEvent) => void,
   ): Promise<ProcessDriver> {
-    const child = spawn(command, [...args], {
+    const inherited = Object.entries(process.env).filter(([variable]) => !/^(https?|no|all)_proxy$/i.test(variable));
+    const child = spawn(prepared.command, prepared.args ?? [], {
       cwd: root,
-      env: { ...process.env, ...env },
+      env: { ...Object.fromEntries(inherited), ...prepared.env },
       stdio: ["pipe", "pipe", "pipe"],
     });
-    const driver = new ProcessDriver(name, child, log, heard);
+    const driver = new ProcessDriver(name, child, prepared, root, log, heard);
     const ready = await driver.event({ event: "ready" }, 60_000);
     if (ready.protocol !== 1) throw new Error(`${name} speaks protocol ${String(ready.protocol)}, not 1`);
     return driver;
+  }
+
+  /** Starts the same driver again, with more variables, and through a command such as `unshare` if `wrapper` has one. */
+  startAnother(env: Prepared["env"] = {}, wrapper: readonly string[] = []): Promise<ProcessDriver> {
+    const [command, ...args] = [...wrapper, this.prepared.command, ...(this.prepared.args ?? [])];
+    const prepared = { command, args, env: { ...this.prepared.env, ...env } };
+    return ProcessDriver.start(this.name, prepared, this.root, this.log, this.heard);
+  }
+
+  /** Sends a signal to the driver. If it is PID 1 of a namespace, it is the child of the process that was started. */
+  signal(signal: NodeJS.Signals): void {
+    const { pid } = this.child;
+    if (!this.prepared.args?.includes("--pid")) this.child.kill(signal);
+    else process.kill(Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"), 10), signal);
+  }
+
+  async kill(): Promise<void> {
+    this.child.kill("SIGKILL");
+    await this.exit;
   }
 
   request(verb: string, args: Record<string, unknown>): Promise<Answer> {
@@ -107,8 +138,9 @@ export class ProcessDriver implements Driver {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.waiting = this.waiting.filter((one) => one !== waiting);
-        const others = this.events.map((event) => JSON.stringify(event)).join(", ");
-        reject(new Error(`no event ${JSON.stringify(wanted)} within ${withinMs} ms; there were: ${others || "none"}`));
+        const others = this.events.slice(-5).map((event) => JSON.stringify(event).slice(0, 300));
+        const seen = this.over ?? `the last ones were: ${others.join(", ") || "none"}`;
+        reject(new Error(`no event ${JSON.stringify(wanted)} within ${withinMs} ms; ${seen}`));
       }, withinMs);
       const take = (event: DriverEvent): void => {
         clearTimeout(timer);
@@ -117,6 +149,13 @@ export class ProcessDriver implements Driver {
       const waiting = { fits, take };
       this.waiting.push(waiting);
     });
+  }
+
+  /** Takes all events that fit and have arrived, and returns their number. */
+  takeAll(wanted: Record<string, unknown>): number {
+    const all = this.events.splice(0);
+    this.events.push(...all.filter((event) => difference(event, wanted) !== undefined));
+    return all.length - this.events.length;
   }
 
   forget(): void {

@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { Bed } from "./bed.js";
 import { readCases } from "./case.js";
 import { plants } from "./plants.js";
+import { setPatience } from "./play.js";
 import { table } from "./report.js";
 import { driverNames, type Outcome, type PlayOptions, playCases } from "./suite.js";
 
@@ -12,8 +13,11 @@ export async function main(argv: readonly string[]): Promise<number> {
     args: [...argv],
     options: {
       driver: { type: "string" },
-      text: { type: "string", short: "t" },
+      text: { type: "string", short: "t", multiple: true, default: [""] },
       verbose: { type: "boolean", short: "v" },
+      http1: { type: "boolean" },
+      slow: { type: "boolean" },
+      patience: { type: "string" },
       cluster: { type: "boolean" },
       shards: { type: "string", default: "1" },
       json: { type: "string" },
@@ -26,8 +30,12 @@ export async function main(argv: readonly string[]): Promise<number> {
   }
   const plant = values.plant === undefined ? undefined : plants[values.plant];
   const drivers = values.driver?.split(",") ?? (plant ? [plant.sdk] : driverNames());
-  const cases = readCases().filter(({ name }) => name.includes(values.text ?? ""));
+  const cases = readCases().filter(
+    ({ name, tags }) => values.text.some((text) => name.includes(text)) && (values.slow || !tags.includes("slow")),
+  );
+  if (values.patience !== undefined) setPatience(Number(values.patience));
   const options: PlayOptions = {
+    http1: values.http1,
     onWrong: (driver, name, why) => process.stderr.write(`${driver}: ${name}\n    ${why}\n`),
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
   };

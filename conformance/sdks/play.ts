@@ -4,21 +4,29 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasons } from "@corvo/protocol";
+import { freePort } from "../../packages/bench/src/free-port.js";
 import type { Bed } from "./bed.js";
 import type { Case, Step } from "./case.js";
+import { Deployment } from "./deployment.js";
 import { adminKey } from "./dev-servers.js";
-import type { Answer, Driver, Failure } from "./driver.js";
+import { type Answer, type Driver, type Failure, ProcessDriver } from "./driver.js";
 import { OtherServer } from "./other-server.js";
+import type { ProxyOptions } from "./real-proxies.js";
 import { difference, filled, type Scope } from "./values.js";
 
 type Args = Record<string, unknown>;
 type Made = Record<string, unknown>;
 
 /** How long a step waits for something that must happen. The limit only ends a case that fails. */
-const waitMsMax = 60_000;
+let waitMsMax = 60_000;
 /** How long a fetch waits for a job that is already there. Only a busy machine needs this. */
 const fetchMs = 10_000;
 let played = 0;
+
+/** Lets cases fail sooner, which saves time while you work on one. */
+export function setPatience(seconds: number): void {
+  waitMsMax = seconds * 1000;
+}
 
 /** Verbs of the runner, which no driver knows. */
 const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
@@ -26,11 +34,13 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
     bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
   /** Waits for an event of the driver. */
-  async event({ driver, workers }, wanted) {
-    const event = await driver.event(wanted, waitMsMax);
+  async event({ driver, workers, limitMs }, wanted) {
+    const event = await driver.event(wanted, limitMs);
     if (event.event === "stopped") workers.delete(String(event.worker));
     return event;
   },
+  /** Takes all events that fit and have arrived so far, and returns their `count`. */
+  taken: async ({ process }, wanted) => ({ count: process.takeAll(wanted) }),
   /** Waits in real time, where a thing must not happen. */
   pause: (_, { value }) => sleep(Number(value)),
   /** Waits until a heartbeat has renewed a lease for `forMs` since the clock was moved. The driver is not asked. */
@@ -40,6 +50,45 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   stored: ({ bed }, { queue }) => until("no job is stored", async () => (await bed.pending(String(queue))) > 0),
   /** Waits until the server has noticed the end of all fetches. */
   noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.metric("corvo_fetch_waiters")) === 0),
+  /** Returns the `value` of the metric `name`, summed over all nodes. */
+  metric: async ({ bed }, { name }) => ({ value: await bed.metric(String(name)) }),
+  /** Begins to count what the servers receive. */
+  count: async (player) => void (player.countedFrom = await traffic(player.bed)),
+  /** Returns how many `frames` and HTTP `requests` the servers have received since `count`. */
+  counted: ({ bed, countedFrom }) => traffic(bed, countedFrom),
+  /** `{ path, body }`: a REST call that bypasses the SDK. It returns the response as `text` and as `json`. */
+  async rest({ bed }, { path, body }) {
+    const text = await (await bed.call(body === undefined ? "GET" : "POST", String(path), body)).text();
+    return { text, json: JSON.parse(text) };
+  },
+  /** Returns an `address` of this machine whose port is free. */
+  freeAddress: async () => ({ address: `127.0.0.1:${await freePort()}` }),
+  /** Returns the `status` with which a URL answers, or 0 if it does not. */
+  get: (_, { value }) =>
+    fetch(String(value)).then(
+      (response) => response.arrayBuffer().then(() => ({ status: response.status })),
+      () => ({ status: 0 }),
+    ),
+  /** Starts a real proxy with the options of `real-proxies.ts`. Returns its `url` and, with TLS, its `certificate`. */
+  proxy: ({ deployment }, options) => deployment.startProxy(options as unknown as ProxyOptions),
+  /** `reload` or `restart`: what happens to the proxy. */
+  disturbProxy: async ({ deployment }, { value }) => deployment.proxy?.[value as "reload" | "restart"](),
+  /** Moves the server to a loopback address. Returns its `port` there, and a `name` for that address. */
+  serveAt: ({ deployment }, { value }) => deployment.serveAt(String(value)),
+  /** `{ env, pid1, resolves }`: the following steps use a new driver process, which has no client yet. */
+  async process(player, options) {
+    player.driver = await player.deployment.startProcess(player.process, options);
+  },
+  /** Sends a signal to that process. */
+  signal: async ({ process }, { value }) => process.signal(value as NodeJS.Signals),
+  /** Waits for the end of that process and returns its exit `status`. The following steps use the usual driver again. */
+  async exited(player) {
+    const status = await limited(player.process.exit, player.limitMs, "the process is still running");
+    player.driver = player.usualDriver;
+    return { status };
+  },
+  /** `true` stops the servers' processes with SIGSTOP, and `false` lets them continue. */
+  freeze: async ({ bed }, { value }) => bed.freeze(value === true),
   /** Ends what `block` has begun. */
   unblock: async (player) => player.unblock(),
   /** What the network does from now on; see `proxy.ts`. */
@@ -61,11 +110,12 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Returns the methods that the other server has `received`. */
   otherServer: async ({ otherServer }) => ({ received: [...(otherServer?.received ?? [])] }),
-  /** `{ verb, … }`: makes a call that must succeed, and returns whether a node has `forwarded` it. */
+  /** `{ verb, … }`: makes a call that must succeed, and returns whether a node has `forwarded` it, and its traffic as for `counted`. */
   async route(player, { verb, ...args }) {
-    const before = await player.bed.metric("corvo_forwarded_calls_total");
+    const before = await traffic(player.bed);
     await player.must(String(verb), args);
-    return { forwarded: (await player.bed.metric("corvo_forwarded_calls_total")) > before };
+    const caused = await traffic(player.bed, before);
+    return { ...caused, forwarded: caused.forwarded > 0 };
   },
   /** `{ role, is }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`. */
   async key({ bed }, { role, is = "valid" }) {
@@ -82,6 +132,25 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   /** Adds a job and brings it into a state. */
   make: (player, args) => player.make(args),
 };
+
+type Traffic = Record<"frames" | "requests" | "forwarded", number>;
+
+/** Returns what the servers have received since an earlier result. Only finished RPCs count as requests. */
+async function traffic(bed: Bed, since: Traffic = { frames: 0, requests: 0, forwarded: 0 }): Promise<Traffic> {
+  const sum = await bed.metrics();
+  return {
+    frames: sum("corvo_lifecycle_frames_total") - since.frames,
+    requests: sum("corvo_http_requests_total", "/corvo.v1.") - since.requests,
+    forwarded: sum("corvo_forwarded_calls_total") - since.forwarded,
+  };
+}
+
+function limited<T>(promise: Promise<T>, limitMs: number, otherwise: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`${otherwise} after ${limitMs} ms`)), limitMs);
+    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
 
 async function until(otherwise: string, holds: () => Promise<boolean>): Promise<void> {
   for (const untilMs = performance.now() + waitMsMax; !(await holds()); await sleep(10))
@@ -112,12 +181,13 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
     for (const step of one.steps) {
       at++;
       const why = await player.run(step);
-      if (why !== undefined) return `step ${at}, ${step.verb}: ${why}`;
+      if (why !== undefined) return `step ${at}, ${step.verb}: ${why.replace(/x{100,}/g, "x…").slice(0, 3000)}`;
     }
     return undefined;
   } catch (thrown) {
     return `step ${at}: ${(thrown as Error).message}`;
   } finally {
+    bed.freeze(false);
     bed.setWeather({});
     await player.end();
     await bed.clean([...[...names].map((name) => `queues/${name}`), ...player.made]);
@@ -125,8 +195,16 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
 }
 
 class Player {
-  /** Those that have not stopped yet. */
+  /** The driver that gets the next step. */
+  driver: Driver;
+  readonly deployment: Deployment;
+  /** How long the current step may take. */
+  limitMs = waitMsMax;
+  countedFrom: Traffic | undefined;
+  /** The usual driver's workers that have not stopped yet. */
   readonly workers = new Set<string>();
+  /** The clients that this case has connected in the usual driver. */
+  private readonly clients = new Set<string>();
   /** Paths of what does not end with its queue. */
   readonly made = new Set<string>();
   readonly duplicatesBefore: number;
@@ -136,15 +214,23 @@ class Player {
   private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
 
   constructor(
-    readonly driver: Driver,
+    readonly usualDriver: Driver,
     readonly bed: Bed,
     readonly scope: Scope,
   ) {
+    this.driver = usualDriver;
+    this.deployment = new Deployment(bed);
     this.duplicatesBefore = bed.duplicates;
   }
 
+  get process(): ProcessDriver {
+    if (this.driver instanceof ProcessDriver) return this.driver;
+    throw new Error(`${this.driver.name} is not a process`);
+  }
+
   async run(step: Step): Promise<string | undefined> {
-    const untilMs = performance.now() + waitMsMax;
+    this.limitMs = step.withinMs ?? waitMsMax;
+    const untilMs = performance.now() + this.limitMs;
     for (;;) {
       const why = await this.once(step);
       if (why === undefined || !step.eventually || performance.now() > untilMs) return why;
@@ -154,10 +240,13 @@ class Player {
 
   private async once(step: Step): Promise<string | undefined> {
     const { as, gives, fails } = step;
-    const args = filled(step.args, this.scope) as Args;
+    const given = filled(step.args, this.scope);
+    const args = (typeof given === "object" && !Array.isArray(given) ? (given ?? {}) : { value: given }) as Args;
     if (step.verb === "fetch" && !expectsNothing(gives)) args.waitMs = fetchMs;
     const runner = own[step.verb];
-    const answer = runner ? { result: await runner(this, args) } : await this.request(step.verb, args);
+    const answer = runner
+      ? { result: await runner(this, args) }
+      : await limited(this.request(step.verb, args), 2 * waitMsMax, `${step.verb} has no answer`);
     if ("error" in answer)
       return fails ? wrongFailure(answer.error, this.reasonsOf(fails)) : `refused: ${JSON.stringify(answer.error)}`;
     if (fails) return `accepted with ${JSON.stringify(answer.result)}, not refused as ${fails.reason}`;
@@ -186,6 +275,7 @@ class Player {
     if (verb === "budgets.set") this.made.add(`budgets/queue/${args.queue}`);
     if (verb === "connect") {
       const { apiKey = adminKey } = args; // null: none
+      if (this.driver === this.usualDriver && args.client !== undefined) this.clients.add(String(args.client));
       return this.driver.request(verb, { url: this.bed.url, ...args, apiKey: apiKey ?? undefined });
     }
     if (verb === "block") {
@@ -195,7 +285,7 @@ class Player {
     if (verb === "work") {
       const options = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
       const answer = await this.driver.request(verb, { ...args, options });
-      if (!("error" in answer)) this.workers.add(String(args.worker));
+      if (!("error" in answer) && this.driver === this.usualDriver) this.workers.add(String(args.worker));
       return answer;
     }
     return this.driver.request(verb, args);
@@ -228,14 +318,16 @@ class Player {
     rmSync(this.blocking, { force: true });
   }
 
-  /** Stops the workers of the case. */
+  /** Stops the workers, clients, proxies and processes of the case. */
   async end(): Promise<void> {
     this.unblock();
     this.otherServer?.close();
     for (const worker of this.workers) {
-      await this.driver.request("stop", { worker });
-      await this.driver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});
+      await this.usualDriver.request("stop", { worker });
+      await this.usualDriver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});
     }
+    for (const client of this.clients) if (client !== "main") await this.usualDriver.request("close", { client });
+    await this.deployment.close();
   }
 }
 

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { DataFrames } from "./data-frames.js";
@@ -16,6 +17,8 @@ export interface Weather {
   duplicateAnswer?: boolean;
   /** Answers vanish while the connection stays open: what the caller sent has taken effect. */
   halfOpen?: boolean;
+  /** The connections that are open now carry nothing from here on and never close, as after a firewall forgot them. */
+  forgetsConnections?: boolean;
   /** Refuses new connections and ends the open ones. */
   down?: boolean;
   /** Bytes of answers a second, as for a reader that is slow. */
@@ -32,6 +35,7 @@ interface Pair {
   down: number;
   /** Undefined: nothing was sent yet. False: it is not HTTP/2. */
   frames?: DataFrames | false;
+  isForgotten?: boolean;
 }
 
 /** A TCP proxy on this machine that can fail in the ways of a network. */
@@ -53,15 +57,19 @@ export class FaultyProxy {
     server.on("connection", (near) => this.join(near));
   }
 
-  static async listen(target: () => number): Promise<FaultyProxy> {
+  static async listen(target: () => number, host = "127.0.0.1", port = 0): Promise<FaultyProxy> {
     const server = createServer();
     const proxy = new FaultyProxy(server, target);
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    await once(server.listen(port, host), "listening");
     return proxy;
   }
 
+  get port(): number {
+    return (this.server.address() as { port: number }).port;
+  }
+
   get url(): string {
-    return `http://127.0.0.1:${(this.server.address() as { port: number }).port}`;
+    return `http://127.0.0.1:${this.port}`;
   }
 
   /** `{}`: everything works again; half-open connections end, so that callers notice. */
@@ -73,7 +81,8 @@ export class FaultyProxy {
     this.weather = weather;
     for (const pair of [...this.pairs]) {
       pair.up = pair.down = 0;
-      if (weather.down || wasDeaf || isRerouted) this.cut(pair);
+      if (weather.down || wasDeaf || isRerouted || pair.isForgotten) this.cut(pair);
+      pair.isForgotten = weather.forgetsConnections;
     }
   }
 
@@ -109,7 +118,7 @@ export class FaultyProxy {
 
   private pass(pair: Pair, bytes: Buffer, to: Socket, way: "up" | "down"): void {
     const { delayMs = 0, halfOpen, bytesPerSecond, cutAnswerAfter, cutRequestAfter } = this.weather;
-    if (way === "down" && halfOpen) return void this.cuts++;
+    if (pair.isForgotten || (way === "down" && halfOpen)) return void this.cuts++;
     pair[way] += bytes.length;
     const limit = way === "up" ? cutRequestAfter : cutAnswerAfter;
     if (limit !== undefined && pair[way] > limit) {

@@ -1,14 +1,15 @@
 // Plays the cases on a single server. A proof plays all of them with every driver, both in `default` on one shard and in
 // another namespace on four shards. `npm test` plays all of them with the TypeScript SDK on Node 20 and four shards, and
-// a fixed sample with each other driver on one shard.
+// a fixed sample with each other driver on one shard. A proof also plays them with each SDK over HTTP/1.1. The cases with
+// proxies and processes of their own are in `deployments.test.ts`.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { proving } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
-import { type Case, hasStep, readCases } from "./case.js";
+import { type Case, hasStep, isAboutDeployment, readCases } from "./case.js";
 import { plants, writePatch } from "./plants.js";
 import { node20Driver, playCases, protocolNames, sdkNames } from "./suite.js";
 
-const cases = readCases();
+const cases = readCases().filter((one) => !isAboutDeployment(one));
 const protocols = protocolNames();
 
 /** Returns the cases that a driver plays. The samples are offset from each other, so that they cover different cases. */
@@ -25,7 +26,7 @@ function casesFor(driver: string): Case[] {
 }
 
 test("there are cases for what clients rely on, each with a name of its own", () => {
-  const names = cases.map(({ name }) => name);
+  const names = readCases().map(({ name }) => name);
   expect(names.length).toBeGreaterThanOrEqual(250);
   expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
 });
@@ -52,7 +53,14 @@ describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }
     expect(passed).toBeGreaterThan(0);
   });
 
-  // The test above has shown that the same case passes without the bug.
+  const overHttp1 = proving && shards === 1 ? drivers.filter((driver) => !protocols.includes(driver)) : [];
+  test.sequential.each(overHttp1)("%s passes its cases over HTTP/1.1", { timeout: 600_000 }, async (driver) => {
+    const { passed, wrong } = await playCases(bed, driver, cases, { http1: true });
+    expect(wrong).toEqual([]);
+    expect(passed).toBeGreaterThan(0);
+  });
+
+  // The first test has shown that the same case passes without the bug.
   const ownPlants = Object.entries(plants).filter(([, { sdk }]) => drivers.includes(sdk));
   test.sequential.each(ownPlants)("a case fails when its SDK has the bug %s", async (_, plant) => {
     const noticing = casesFor(plant.sdk).filter(({ name }) => name === plant.noticedBy);

@@ -19,6 +19,8 @@ export const node20Driver = "typescript on node 20";
 export interface PlayOptions {
   /** A bug that the driver's SDK has during this run. */
   plant?: Plant;
+  /** Makes the SDK use HTTP/1.1 only, and leaves out the cases that need streams. */
+  http1?: boolean;
   log?: (line: string) => void;
   /** Is called at once for each case that goes wrong. */
   onWrong?: (driver: string, name: string, why: string) => void;
@@ -59,14 +61,16 @@ export async function playCases(
   bed: Bed,
   name: string,
   cases: readonly Case[],
-  { plant, log, onWrong }: PlayOptions = {},
+  { plant, http1, log, onWrong }: PlayOptions = {},
 ): Promise<Outcome> {
   const patch = plant && writePatch(plant);
   let driver: Driver | undefined;
   try {
-    driver = name in lines ? new RawDriver(name) : await startDriver(name, { log, patch });
+    driver = name in lines ? new RawDriver(name) : await startDriver(name, { log, patch, http1 });
     await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
-    const possible = cases.filter((one) => bed.isCluster || !needsCluster(one));
+    const possible = cases.filter(
+      (one) => (bed.isCluster || !needsCluster(one)) && !(http1 && one.tags.includes("streams")),
+    );
     return await playAll(possible, driver, bed, log, onWrong);
   } finally {
     await driver?.close();
@@ -78,16 +82,18 @@ interface Start {
   log?: (line: string) => void;
   heard?: (event: DriverEvent) => void;
   patch?: Patch;
+  http1?: boolean;
 }
 
 /** Builds and starts the driver of an SDK. */
-export async function startDriver(name: string, { log, heard, patch }: Start): Promise<Driver> {
+export async function startDriver(name: string, { log, heard, patch, http1 }: Start): Promise<ProcessDriver> {
   const sdk = name === node20Driver ? "typescript" : name;
   const { prepare } = (await import(`${here}drivers/${sdk}/driver.mjs`)) as {
     prepare(patch?: Patch): Promise<Prepared>;
   };
   const prepared = await prepare(patch);
   if (name === node20Driver) prepared.command = await prepareNode20();
+  if (http1) prepared.env = { ...prepared.env, CORVO_TRANSPORT: "http1" };
   return ProcessDriver.start(name, prepared, root, log, heard);
 }
 
@@ -118,14 +124,15 @@ async function playAll(
 }
 
 /** A protocol plays the cases that consist of single calls. */
-function canPlay({ verbs }: Driver, { steps, given }: Case): boolean {
+function canPlay({ verbs }: Driver, { steps, given, tags }: Case): boolean {
   if (verbs === undefined) return true;
+  if (tags.includes("sdk")) return false;
   const isKnown = (verb: string): boolean => verbs.has(verb) || (ownVerbs.has(verb) && !needsSdk.has(verb));
   return steps.every(({ verb, args }) => {
-    const named = verb === "do" ? String(args.verb).replace("$verb", String(given.verb)) : verb;
+    const named = verb === "do" ? String((args as { verb: string }).verb).replace("$verb", String(given.verb)) : verb;
     return isKnown(named);
   });
 }
 
 /** A single call neither survives a bad network nor follows a leader. */
-const needsSdk = new Set(["event", "net", "killLeader", "follower", "begin"]);
+const needsSdk = new Set(["event", "net", "killLeader", "follower", "begin", "route", "proxy", "process", "serveAt"]);

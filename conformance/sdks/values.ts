@@ -12,10 +12,11 @@ export interface Scope {
 
 /**
  * Replaces `$name.member` by a value, `$now+5000` by a time, `$long:300` by a text of that length, `$now+a` by one that is later by
- * the value `a`, and `=name` by a name that only this case has.
+ * the value `a`, and `=name` by a name that only this case has. `${name.member}` is replaced inside a text. In a list,
+ * `{ $times: 3, … }` stands for three items with its other members, in which `$i` is 0, 1 and 2.
  */
 export function filled(value: unknown, scope: Scope): unknown {
-  if (Array.isArray(value)) return value.map((one) => filled(one, scope));
+  if (Array.isArray(value)) return value.flatMap((item) => filledItems(item, scope));
   if (typeof value === "object" && value !== null)
     return Object.fromEntries(
       Object.entries(value).map(([key, one]) => [String(filled(key, scope)), filled(one, scope)]),
@@ -26,7 +27,17 @@ export function filled(value: unknown, scope: Scope): unknown {
   const long = /^\$long:(\d+)$/.exec(value);
   if (long) return "x".repeat(Number(long[1]));
   if (/^\$[a-z]\w*(\.\w+)*$/i.test(value) && !matchers.has(value)) return lookUp(value.slice(1), scope);
-  return value.replace(/(^|\s)=([a-z]\w*)/gi, (_, before: string, name: string) => before + scope.own(name));
+  return value
+    .replace(/\$\{([\w.]+)\}/g, (_, path: string) => String(lookUp(path, scope)))
+    .replace(/(^|\s)=([a-z]\w*)/gi, (_, before: string, name: string) => before + scope.own(name));
+}
+
+function filledItems(item: unknown, scope: Scope): unknown[] {
+  if (typeof item !== "object" || item === null || !("$times" in item)) return [filled(item, scope)];
+  const { $times, ...members } = item;
+  return Array.from({ length: Number($times) }, (_, i) =>
+    filled(members, { ...scope, values: { ...scope.values, i } }),
+  );
 }
 
 /** Milliseconds, written as a number or as the name of a value. */
@@ -44,7 +55,7 @@ function lookUp(path: string, { values }: Scope): unknown {
 
 /**
  * Why a value is not as expected, or undefined. An object may have more members than expected. `null` expects that
- * there is nothing; `$any` something; `/text/` a text that matches.
+ * there is nothing; `$any` something; `/text/` a text that matches; `2..5` a number in that range.
  */
 export function difference(got: unknown, wanted: unknown, at = ""): string | undefined {
   const wrong = (): string => `${at || "it"} is ${JSON.stringify(got) ?? "missing"}, not ${JSON.stringify(wanted)}`;
@@ -66,6 +77,8 @@ export function difference(got: unknown, wanted: unknown, at = ""): string | und
 function isText(got: unknown, wanted: string): boolean {
   const pattern = /^\/(.+)\/$/s.exec(wanted);
   if (pattern) return new RegExp(pattern[1]).test(String(got ?? ""));
+  const range = /^(\d+)\.\.(\d+)$/.exec(wanted);
+  if (range) return Number(got ?? 0) >= Number(range[1]) && Number(got ?? 0) <= Number(range[2]);
   if (String(got ?? "") === wanted) return true;
   return time.test(wanted) && typeof got === "string" && Date.parse(got) === Date.parse(wanted);
 }

@@ -108,6 +108,7 @@
 
 # The job that becomes due is the next answer of the server.
 - name: a worker does not take an answer that comes twice for the next one
+  tags: [streams]
   steps:
     - work: { worker: =w, options: { concurrency: 2 }, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1, options: { delayMs: 1000 } }

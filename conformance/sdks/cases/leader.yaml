@@ -11,7 +11,6 @@
       gives: { forwarded: false }
       eventually: true
 
-# A worker waits for the probe of the leader's URL, so the probe is over when the job starts.
 - name: "calls and a worker stay with the follower if the leader's URL {does}"
   each:
     - { does: refuses connections, url: refuses, received: [] }
@@ -38,3 +37,54 @@
       eventually: true
     - otherServer:
       gives: { received: $received }
+      eventually: true
+
+- name: "a client stays at the given address if {what} says so"
+  each:
+    - { what: an option, options: { followLeader: false }, variable: null }
+    - { what: a variable, options: {}, variable: "false" }
+  steps:
+    - follower:
+      as: follower
+    - process: { env: { CORVO_FOLLOW_LEADER: $variable } }
+    - connect: { url: $follower.url, tries: 1, followLeader: $options.followLeader }
+    - leaderUrl: another server
+    - work: { worker: =w, handlers: [{ queue: =q, echo: true }] }
+    - enqueue: { queue: =q, payload: { n: 1 } }
+    - event: { event: started, worker: =w }
+    - pause: 1500
+    - enqueue: { queue: =q, payload: { n: 2 } }
+    - event: { event: started, worker: =w }
+    - otherServer:
+      gives: { received: [] }
+
+# The nodes advertise addresses of their own network, as they do in Kubernetes. An SDK that waits for one of them stalls
+# for at least 7 s, so calls and events have less time than that.
+- name: "three nodes work behind HAProxy over {protocol} while their advertised addresses {fail}"
+  each:
+    - { protocol: HTTP/1.1, http2: false, fail: hang, net: { halfOpen: true } }
+    - { protocol: HTTP/2, http2: true, fail: hang, net: { halfOpen: true } }
+    - { protocol: HTTP/2, http2: true, fail: refuse connections, net: { down: true } }
+  steps:
+    - follower:
+    - proxy: { program: haproxy, http2Upstream: $http2, direct: true }
+      as: proxy
+    - net: $net
+    - connect: { client: app, url: $proxy.url, tries: 1, timeoutMs: 6000 }
+    - work: { worker: =w, client: app, handlers: [{ queue: =q, echo: true }] }
+    - &enqueue
+      enqueueEach: { client: app, jobs: [{ $times: 5, queue: =q, payload: { n: $i }, options: { maxAttempts: 1 } }] }
+      gives: { outcomes: [{ $times: 5, id: $any }] }
+    - &started
+      event: { event: started, worker: =w, job: { payload: { n: 4 } } }
+      withinMs: 6000
+    - pause: 700
+    - *enqueue
+    - *started
+    - pause: 700
+    - *enqueue
+    - *started
+    - queue: { client: app, queue: =q }
+      gives: { completed: 15 }
+      eventually: true
+      withinMs: 6000

@@ -147,3 +147,26 @@
       fails: STALE_FENCE
     - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =more, payload: 1, options: { batchId: batch_00000000000000000000000001 } }] }
       fails: NOT_FOUND
+
+- name: the role app may schedule, subscribe and cancel, but not destroy a queue
+  tags: [sdk]
+  steps:
+    - key: { role: app }
+      as: key
+    - connect: { client: app, apiKey: $key }
+    - schedules.put: { client: app, name: =s, cron: "0 0 1 1 *", queue: =q, payload: 1 }
+    - enqueue: { client: app, queue: =q, payload: 1 }
+      as: job
+    - events: { client: app, jobIds: [$job.id], count: 1 }
+    - cancel: { client: app, id: $job.id }
+    - destroyQueue: { client: app, queue: =q }
+      fails: FORBIDDEN
+
+- name: a key with too small a role is told which permission it lacks
+  tags: [sdk]
+  steps:
+    - key: { role: readonly }
+      as: key
+    - connect: { client: app, apiKey: $key }
+    - enqueueEach: { client: app, jobs: [{ queue: =q, payload: 1 }] }
+      gives: { outcomes: [{ error: { reason: FORBIDDEN, message: "/\\w+:write/" } }] }

@@ -330,3 +330,88 @@
       fails: INVALID_ARGUMENT
     - budgets.set: { queue: "mail.*", dailyUsd: 1 }
       fails: INVALID_ARGUMENT
+
+- name: a handler that crashes fails its attempt, and the worker goes on
+  steps:
+    - work: { worker: =w, options: { concurrency: 1 }, handlers: [{ queue: =q, echo: true }] }
+    - enqueue: { queue: =q, payload: { wait: true }, options: { maxAttempts: 1 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { crash: out of luck } }
+    - call: { queue: =q, payload: { n: 1 } }
+      gives: { value: { n: 1 } }
+    - job: { id: $job.id }
+      gives: { state: dead, errors: [{ error: /out of luck/ }] }
+      eventually: true
+
+- name: handlers that never return lose their slots, and fail the liveness check while they are as many as the slots
+  steps:
+    - freeAddress:
+      as: health
+    - work:
+        worker: =w
+        options: { concurrency: 2, stuckGraceMs: 200, health: $health.address }
+        handlers: [{ queue: =stuck, handlerTimeoutMs: 100 }, { queue: =q, echo: true }]
+    - &alive
+      get: http://${health.address}/livez
+      gives: { status: 200 }
+      eventually: true
+    - enqueueMany: { jobs: [{ $times: 2, queue: =stuck, payload: $i, options: { maxAttempts: 1 } }] }
+    - event: { event: cancelled, worker: =w, reason: TIMEOUT }
+      as: one
+    - event: { event: cancelled, worker: =w, reason: TIMEOUT }
+      as: two
+    - get: http://${health.address}/livez
+      gives: { status: 500..599 }
+      eventually: true
+    - enqueue: { queue: =q, payload: { n: 1 } }
+    - event: { event: started, worker: =w, job: { queue: =q } }
+    - finish: { run: $one.run, outcome: { return: late } }
+    - *alive
+    - finish: { run: $two.run, outcome: { return: late } }
+    - queue: { queue: =stuck }
+      gives: { dead: 2, completed: 0 }
+
+- name: a burst of jobs is spread over the workers that wait
+  steps:
+    - noFetchWaits:
+    - work: { worker: =a, options: { workerId: =a, concurrency: 10 }, handlers: [{ queue: =q }] }
+    - work: { worker: =b, options: { workerId: =b, concurrency: 10 }, handlers: [{ queue: =q }] }
+    - work: { worker: =c, options: { workerId: =c, concurrency: 10 }, handlers: [{ queue: =q }] }
+    - metric: { name: corvo_fetch_waiters }
+      gives: { value: 3 }
+      eventually: true
+    - enqueueMany: { jobs: [{ $times: 9, queue: =q, payload: $i }] }
+    - event: { event: started, worker: =a }
+    - event: { event: started, worker: =b }
+    - event: { event: started, worker: =c }
+
+# The server's clock stands still, so the fetch that is waiting for the first queue does not end by itself.
+- name: a handler that is added to a running worker gets its first job at once
+  steps:
+    - noFetchWaits:
+    - work: { worker: =w, options: { waitMs: 60000 }, handlers: [{ queue: =first }] }
+    - metric: { name: corvo_fetch_waiters }
+      gives: { value: 1 }
+      eventually: true
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
+      as: job
+    - handle: { worker: =w, queue: =q }
+    - event: { event: started, worker: =w, job: { id: $job.id, attempt: 1 } }
+    - enqueue: { queue: =first, payload: 2, options: { maxAttempts: 1 } }
+    - event: { event: started, worker: =w, job: { queue: =first, attempt: 1 } }
+
+# The runner would round the number itself, so it sends and reads the JSON as text.
+- name: a large integer reaches a handler with all its digits, or the attempt fails
+  steps:
+    - enqueue: { queue: =q, payload: {} }
+      as: first
+    - job: { id: $first.id }
+      as: known
+    - rest: { path: enqueue, body: '{"queue":"${known.queue}","max_attempts":1,"payload":{"meta":{"id":1234567890123456789}}}' }
+      as: job
+    - work: { worker: =w, handlers: [{ queue: =q, echo: true }] }
+    - rest: { path: "jobs/${job.json.job_id}" }
+      gives: { text: '/"result":\s*\{"meta":\s*\{"id":\s*1234567890123456789\}|"error":"[^"]*(1234567890123456789|number|integer)/' }
+      eventually: true
