@@ -42,7 +42,7 @@ type Key struct {
 	Name string
 	// Namespace: default that of the caller.
 	Namespace string
-	// Role is "readonly" (default), "worker", "operator", "admin" or a custom role.
+	// Role is "readonly" (default), "worker", "app", "operator", "admin" or a custom role.
 	Role string
 	// QueueScope has patterns of queues, like "emails.*,reports". Default: all.
 	QueueScope string

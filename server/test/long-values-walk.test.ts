@@ -74,6 +74,12 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   ResumeSchedule: schedule,
   RunSchedule: schedule,
   DeleteSchedule: schedule,
+  DeclareSchedules: () => ({ name: fresh(), schedules: [{ name: fresh(), cron: "0 3 * * *", job: { queue: "q" } }] }),
+  DeleteScheduleSet: async () => {
+    const name = fresh();
+    await rest.call("PUT", `schedule-sets/${name}`, {});
+    return { name };
+  },
   ReplayJob: async () => {
     const { jobId } = await agent();
     await made(`ack/${jobId}`, { agent_status: "continue" });

@@ -25,7 +25,7 @@ export const bulkActions = [
   "approve",
   "reject",
 ] as const;
-export const builtInRoles = ["readonly", "worker", "operator", "admin"] as const;
+export const builtInRoles = ["readonly", "worker", "app", "operator", "admin"] as const;
 export const eventTypes = [
   ...[
     "enqueued",

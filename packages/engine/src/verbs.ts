@@ -32,6 +32,7 @@ import { removeThrottle } from "./queue/remove-throttle.js";
 import { resumeQueue } from "./queue/resume.js";
 import { setThrottle } from "./queue/throttle.js";
 import { putSchedule } from "./schedule/put.js";
+import { declareSchedules, deleteScheduleSet } from "./schedule/sets.js";
 import { scheduleSlots } from "./schedule/slots.js";
 import { deleteSchedule, pauseSchedule, resumeSchedule, runSchedule } from "./schedule/verbs.js";
 import type { Command } from "./state/command.js";
@@ -116,6 +117,10 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return putSchedule(s, c);
     case Verb.DELETE_SCHEDULE:
       return deleteSchedule(s, c);
+    case Verb.DECLARE_SCHEDULES:
+      return declareSchedules(s, c);
+    case Verb.DELETE_SCHEDULE_SET:
+      return deleteScheduleSet(s, c);
     case Verb.PAUSE_SCHEDULE:
       return pauseSchedule(s, c);
     case Verb.RESUME_SCHEDULE:

@@ -86,6 +86,9 @@ export const limits = {
   openBatchesMax: 10_000,
   schedulesMax: 2_000_000,
   cronBytesMax: 255,
+  schedulesInSetMax: 200,
+  /** How often a running worker declares its set of schedules. */
+  scheduleSetRepeatMs: 15_000,
   timezoneBytesMax: 64,
   jitterMsMax: 3_600_000,
   descriptionBytesMax: 1024,

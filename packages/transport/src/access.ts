@@ -30,14 +30,14 @@ export const Names = {
 } as const;
 
 /** Built-in roles, in the order of the access table. */
-export const builtInRoles = ["readonly", "worker", "operator", "admin"] as const;
+export const builtInRoles = ["readonly", "worker", "app", "operator", "admin"] as const;
 
 const rolesOf: Record<number, readonly string[]> = {
   [Caller.anybody]: builtInRoles,
   [Caller.known]: builtInRoles,
   [Caller.reader]: ["readonly", "operator", "admin"],
   [Caller.readerOrWorker]: builtInRoles,
-  [Caller.worker]: ["worker", "operator", "admin"],
+  [Caller.worker]: ["worker", "app", "operator", "admin"],
   [Caller.operator]: ["operator", "admin"],
   [Caller.admin]: ["admin"],
 };
@@ -69,7 +69,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
       `has no access rule; write: option (corvo.options.v1.access) = {resource: "…", action: "read", caller: CALLER_READER, scope: SCOPE_JOB}; (see proto/corvo/options/v1/options.proto)`,
     );
   }
-  const { resource, action, caller, scope, cost, unlimited, daily } = access;
+  const { resource, action, caller, scope, cost, unlimited, daily, app } = access;
   if (resource === "") fail("access has no resource");
   if (!actions.has(action)) fail(`access.action "${action}" must be one of ${[...actions].join(", ")}`);
   if (caller === 0) fail("access.caller is required");
@@ -91,6 +91,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
     cost === ""
       ? undefined
       : (method.input.fields.find((f) => f.name === cost) ?? fail(`access.cost: no field "${cost}"`));
+  const roles = rolesOf[caller] ?? fail(`access.caller ${caller} is unknown`);
   return {
     method,
     resource,
@@ -100,7 +101,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
     cost: costField,
     unlimited,
     audited: action !== "read" && caller !== Caller.worker && !daily,
-    roles: rolesOf[caller] ?? fail(`access.caller ${caller} is unknown`),
+    roles: builtInRoles.filter((role) => roles.includes(role) || (app && role === "app")),
   };
 }
 
@@ -172,4 +173,5 @@ interface RawAccess {
   cost: string;
   unlimited: boolean;
   daily: boolean;
+  app: boolean;
 }

@@ -21,7 +21,7 @@ export interface KeyInfo {
 }
 
 export interface KeyOptions {
-  /** `readonly` (default), `worker`, `operator`, `admin`, or a custom role. */
+  /** `readonly` (default), `worker`, `app`, `operator`, `admin`, or a custom role. */
   role?: string;
   /** Patterns of queues, like `emails.*,reports`. Default: all. */
   queueScope?: string;

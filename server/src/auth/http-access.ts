@@ -18,7 +18,10 @@ const readersOfAll: HttpAccess = {
 };
 const publicRoutes = new Set(["/api/v1/info"]);
 const rules = new Map<string, HttpAccess>([
-  [eventsRoute, { ...readersOfAll, resource: "events", scope: Scope.namespace }],
+  [
+    eventsRoute,
+    { ...readersOfAll, resource: "events", scope: Scope.namespace, roles: ["readonly", "app", "operator", "admin"] },
+  ],
   [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 

@@ -1,8 +1,9 @@
-import type { DescMethod } from "@bufbuild/protobuf";
+import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { type Clock, isRefusal, Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import { withoutKeyIn } from "../auth/hide-key.js";
@@ -37,8 +38,11 @@ export const audit =
     const recorded = recordedAs(call);
     const hasChanged = watchChanges(call);
     let status = successStatusOf(request.method);
+    let isRoutine = false;
     try {
-      return await next(request);
+      const response = await next(request);
+      isRoutine = !response.stream && repeatsDeclaration(response.message);
+      return response;
     } catch (thrown) {
       status = restStatusOf(thrown);
       if (status === 403 && !caller.anonymous)
@@ -49,10 +53,22 @@ export const audit =
       // SignIn sets the principal.
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
-      if (!principal.anonymous && (status < 400 || status >= 500 || hasChanged()) && validateOnly !== true)
+      if (
+        !principal.anonymous &&
+        (status < 400 || status >= 500 || hasChanged()) &&
+        validateOnly !== true &&
+        !isRoutine
+      )
         await guard.audit.add(principal, place, status, startedMs, subject, note);
     }
   };
+
+/** Workers declare their schedules several times a minute. Only a declaration that changes one is recorded. */
+function repeatsDeclaration(response: unknown): boolean {
+  return (
+    isMessage(response, DeclareSchedulesResponseSchema) && response.created + response.updated + response.deleted === 0
+  );
+}
 
 /**
  * The caller as it is before the call: role and namespace of a record decide who may read it. Changes of the whole server

@@ -1,4 +1,5 @@
-import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
+import { createHash } from "node:crypto";
+import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Reads, ScheduleRecord } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/schedule_pb.js";
@@ -7,11 +8,13 @@ import {
   commandRule,
   everyMs,
   isRefusal,
+  limits,
   type Refusal,
   refuse,
   type ValidationOptions,
   type ValidRequest,
   Verb,
+  validateDeclareSchedules,
   validatePutSchedule,
 } from "@corvo/protocol";
 import { refused, Turn } from "@corvo/transport";
@@ -28,7 +31,12 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
     ...commandRule(Verb.PUT_SCHEDULE),
     validate: validateSchedule,
   });
+  const declare = command(group, pb.ScheduleService.method.declareSchedules, {
+    ...commandRule(Verb.DECLARE_SCHEDULES),
+    validate: validateSet,
+  });
   const changes = commands(group, pb.ScheduleService, {
+    deleteScheduleSet: Verb.DELETE_SCHEDULE_SET,
     deleteSchedule: Verb.DELETE_SCHEDULE,
     pauseSchedule: Verb.PAUSE_SCHEDULE,
     resumeSchedule: Verb.RESUME_SCHEDULE,
@@ -39,7 +47,7 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
     async putSchedule(request, context) {
       const call = callOf(context);
       // The slots of a schedule run with the caller's permissions.
-      const response = await put({ ...request, principal: principalName(call) }, context);
+      const response = await put({ ...request, set: "", principal: principalName(call) }, context);
       // People use a date like 31 February to park a schedule, so it is not an error.
       if (intervalMs(request.cron) === 0 && neverRuns(request.cron, request.timezone))
         call.addHeader(
@@ -47,6 +55,18 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
           "no date matches the cron expression, so the schedule will never run by itself",
         );
       return response;
+    },
+    async declareSchedules(request, context) {
+      const call = callOf(context);
+      const version = versionOf(request.schedules);
+      const repeatAfterMs = limits.scheduleSetRepeatMs;
+      // Every worker repeats its declaration, which must not cost a log entry each time.
+      const isPlain = !request.force && !request.validateOnly && request.requestId === "";
+      if (isPlain && readsOf(group, call).isScheduleSetAt(request.name, version))
+        return { inEffect: true, repeatAfterMs };
+      const schedules = request.schedules.map((one) => ({ ...one, set: "", principal: principalName(call) }));
+      const response = await declare({ ...request, schedules, version }, context);
+      return request.validateOnly ? response : { ...response, repeatAfterMs };
     },
     listSchedules: (request, context) => listSchedules(readsOf(group, callOf(context)), request),
     getSchedule({ name }, context) {
@@ -64,9 +84,33 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
 function validateSchedule(request: Uint8Array, options: ValidationOptions): ValidRequest | Refusal {
   const valid = validatePutSchedule(request, options);
   if (isRefusal(valid)) return valid;
-  const { cron, timezone } = fromBinary(pb.PutScheduleRequestSchema, valid.body);
-  const fault = intervalMs(cron) > 0 ? calendarFault("* * * * *", timezone) : calendarFault(cron, timezone);
+  const fault = timingFault(fromBinary(pb.PutScheduleRequestSchema, valid.body));
   return fault ? refuse("INVALID_VALUE", fault.text, { field: fault.field }) : valid;
+}
+
+/** Validates each schedule of a set in the same way. */
+function validateSet(request: Uint8Array, options: ValidationOptions): ValidRequest | Refusal {
+  const valid = validateDeclareSchedules(request, options);
+  if (isRefusal(valid)) return valid;
+  for (const [i, schedule] of fromBinary(pb.DeclareSchedulesRequestSchema, valid.body).schedules.entries()) {
+    const fault = timingFault(schedule);
+    if (fault)
+      return refuse("INVALID_VALUE", `schedules[${i}]: ${fault.text}`, { field: `schedules[${i}].${fault.field}` });
+  }
+  return valid;
+}
+
+function timingFault({ cron, timezone }: pb.PutScheduleRequest) {
+  return calendarFault(intervalMs(cron) > 0 ? "* * * * *" : cron, timezone);
+}
+
+/** Identifies a list of schedules by its content, whatever its order and whoever declares it. */
+function versionOf(schedules: readonly pb.PutScheduleRequest[]): string {
+  const digest = (data: Uint8Array | string) => createHash("sha256").update(data).digest("base64url");
+  const each = schedules.map((one) =>
+    digest(toBinary(pb.PutScheduleRequestSchema, { ...one, set: "", principal: "" })),
+  );
+  return digest(each.sort().join()).slice(0, 22);
 }
 
 function listSchedules(
@@ -154,6 +198,7 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
     missed: r.missed,
     bufferedSlotAt: timestamp(r.bufferedMs),
     principal: put.principal,
+    set: put.set && reads.writtenName(r.namespace, put.set),
   };
 }
 

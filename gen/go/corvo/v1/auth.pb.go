@@ -412,7 +412,7 @@ type ApiKey struct {
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Its namespace.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// `readonly`, `worker`, `operator`, `admin`, or a custom role.
+	// `readonly`, `worker`, `app`, `operator`, `admin`, or a custom role.
 	Role string `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`
 	// Patterns of the queues that it may access. Empty: all.
 	QueueScope string `protobuf:"bytes,5,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`

@@ -33,6 +33,8 @@ type CreateBatchRequest struct {
 	CallbackQueue string `protobuf:"bytes,1,opt,name=callback_queue,json=callbackQueue,proto3" json:"callback_queue,omitempty"`
 	// Payload of the callback job as JSON text, at most 256 KiB. Empty: `{}`.
 	CallbackPayloadJson string `protobuf:"bytes,2,opt,name=callback_payload_json,json=callbackPayloadJson,proto3" json:"callback_payload_json,omitempty"`
+	// Options of the callback job. Absent: the defaults.
+	CallbackOptions *JobOptions `protobuf:"bytes,100,opt,name=callback_options,json=callbackOptions,proto3" json:"callback_options,omitempty"`
 	// Maximum number of open batches in the caller's namespace. Set by the server; values of callers are ignored. Stored
 	// with the command, so that old logs replay unchanged. 0: no limit.
 	OpenMax uint32 `protobuf:"varint,109,opt,name=open_max,json=openMax,proto3" json:"open_max,omitempty"`
@@ -87,6 +89,13 @@ func (x *CreateBatchRequest) GetCallbackPayloadJson() string {
 		return x.CallbackPayloadJson
 	}
 	return ""
+}
+
+func (x *CreateBatchRequest) GetCallbackOptions() *JobOptions {
+	if x != nil {
+		return x.CallbackOptions
+	}
+	return nil
 }
 
 func (x *CreateBatchRequest) GetOpenMax() uint32 {
@@ -1479,10 +1488,11 @@ var File_corvo_v1_batch_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/batch.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfd\x01\n" +
+	"\x14corvo/v1/batch.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/search.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbe\x02\n" +
 	"\x12CreateBatchRequest\x120\n" +
 	"\x0ecallback_queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xff\x01R\rcallbackQueue\x12<\n" +
-	"\x15callback_payload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\x13callbackPayloadJson\x12!\n" +
+	"\x15callback_payload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\x13callbackPayloadJson\x12?\n" +
+	"\x10callback_options\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\x0fcallbackOptions\x12!\n" +
 	"\bopen_max\x18m \x01(\rB\x06\x8a\xb5\x18\x02 \x01R\aopenMax\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
@@ -1587,21 +1597,21 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\adeleted\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x120\n" +
 	"\x04jobs\x18\b \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x16\n" +
 	"\x06cursor\x18\t \x01(\tR\x06cursor\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndexJ\x04\b\a\x10\b2\x8c\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndexJ\x04\b\a\x10\b2\x90\t\n" +
 	"\fBatchService\x12\x95\x01\n" +
 	"\vCreateBatch\x12\x1c.corvo.v1.CreateBatchRequest\x1a\x1d.corvo.v1.CreateBatchResponse\"I\x92\xb5\x18\x17\b\xc9\x012\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x12\n" +
 	"\x05batch\x12\x05write\x18\x05 \x02\x82\xd3\xe4\x93\x02\x12:\x01*\"\r/api/v1/batch\x12\x84\x01\n" +
 	"\tSealBatch\x12\x1a.corvo.v1.SealBatchRequest\x1a\x1b.corvo.v1.SealBatchResponse\">\xa2\xb5\x18\x12\n" +
 	"\x05batch\x12\x05write\x18\x05 \x04\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/batch/{batch_id}/seal\x12\x86\x01\n" +
 	"\bGetBatch\x12\x19.corvo.v1.GetBatchRequest\x1a\x1a.corvo.v1.GetBatchResponse\"C\xa2\xb5\x18\x13\n" +
-	"\abatches\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02#b\x05batch\x12\x1a/api/v1/batches/{batch_id}\x90\x02\x01\x12\x93\x01\n" +
-	"\vListBatches\x12\x1c.corvo.v1.ListBatchesRequest\x1a\x1d.corvo.v1.ListBatchesResponse\"G\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x13\n" +
-	"\abatches\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x11\x12\x0f/api/v1/batches\x90\x02\x01\x12\x84\x01\n" +
+	"\abatches\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02#b\x05batch\x12\x1a/api/v1/batches/{batch_id}\x90\x02\x01\x12\x95\x01\n" +
+	"\vListBatches\x12\x1c.corvo.v1.ListBatchesRequest\x1a\x1d.corvo.v1.ListBatchesResponse\"I\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x15\n" +
+	"\abatches\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x11\x12\x0f/api/v1/batches\x90\x02\x01\x12\x84\x01\n" +
 	"\bGetChain\x12\x19.corvo.v1.GetChainRequest\x1a\x1a.corvo.v1.GetChainResponse\"A\xa2\xb5\x18\x12\n" +
-	"\x06chains\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02\"b\x05chain\x12\x19/api/v1/chains/{chain_id}\x90\x02\x01\x12\x8e\x01\n" +
+	"\x06chains\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02\"b\x05chain\x12\x19/api/v1/chains/{chain_id}\x90\x02\x01\x12\x90\x01\n" +
 	"\n" +
-	"ListChains\x12\x1b.corvo.v1.ListChainsRequest\x1a\x1c.corvo.v1.ListChainsResponse\"E\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
-	"\x06chains\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/chains\x90\x02\x01\x12\x99\x01\n" +
+	"ListChains\x12\x1b.corvo.v1.ListChainsRequest\x1a\x1c.corvo.v1.ListChainsResponse\"G\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06chains\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/chains\x90\x02\x01\x12\x99\x01\n" +
 	"\x0fGetDependencies\x12 .corvo.v1.GetDependenciesRequest\x1a!.corvo.v1.GetDependenciesResponse\"A\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02$\x12\"/api/v1/jobs/{job_id}/dependencies\x90\x02\x01\x12\x89\x01\n" +
 	"\vGetChildren\x12\x1c.corvo.v1.GetChildrenRequest\x1a\x1d.corvo.v1.GetChildrenResponse\"=\xa2\xb5\x18\x10\n" +
@@ -1641,46 +1651,48 @@ var file_corvo_v1_batch_proto_goTypes = []any{
 	(*GetDependenciesResponse)(nil), // 17: corvo.v1.GetDependenciesResponse
 	(*GetChildrenRequest)(nil),      // 18: corvo.v1.GetChildrenRequest
 	(*GetChildrenResponse)(nil),     // 19: corvo.v1.GetChildrenResponse
-	(*timestamppb.Timestamp)(nil),   // 20: google.protobuf.Timestamp
-	(*JobDependency)(nil),           // 21: corvo.v1.JobDependency
-	(*JobSummary)(nil),              // 22: corvo.v1.JobSummary
+	(*JobOptions)(nil),              // 20: corvo.v1.JobOptions
+	(*timestamppb.Timestamp)(nil),   // 21: google.protobuf.Timestamp
+	(*JobDependency)(nil),           // 22: corvo.v1.JobDependency
+	(*JobSummary)(nil),              // 23: corvo.v1.JobSummary
 }
 var file_corvo_v1_batch_proto_depIdxs = []int32{
-	4,  // 0: corvo.v1.SealBatchResponse.callback_job:type_name -> corvo.v1.CallbackJob
-	7,  // 1: corvo.v1.GetBatchResponse.batch:type_name -> corvo.v1.Batch
-	20, // 2: corvo.v1.Batch.created_at:type_name -> google.protobuf.Timestamp
-	20, // 3: corvo.v1.Batch.completed_at:type_name -> google.protobuf.Timestamp
-	7,  // 4: corvo.v1.ListBatchesResponse.batches:type_name -> corvo.v1.Batch
-	12, // 5: corvo.v1.GetChainResponse.chain:type_name -> corvo.v1.ChainInfo
-	13, // 6: corvo.v1.ChainInfo.steps:type_name -> corvo.v1.ChainStepInfo
-	13, // 7: corvo.v1.ChainInfo.on_failure:type_name -> corvo.v1.ChainStepInfo
-	13, // 8: corvo.v1.ChainInfo.on_exit:type_name -> corvo.v1.ChainStepInfo
-	20, // 9: corvo.v1.ChainInfo.created_at:type_name -> google.protobuf.Timestamp
-	20, // 10: corvo.v1.ChainInfo.ended_at:type_name -> google.protobuf.Timestamp
-	12, // 11: corvo.v1.ListChainsResponse.chains:type_name -> corvo.v1.ChainInfo
-	21, // 12: corvo.v1.GetDependenciesResponse.depends_on:type_name -> corvo.v1.JobDependency
-	22, // 13: corvo.v1.GetChildrenResponse.jobs:type_name -> corvo.v1.JobSummary
-	0,  // 14: corvo.v1.BatchService.CreateBatch:input_type -> corvo.v1.CreateBatchRequest
-	2,  // 15: corvo.v1.BatchService.SealBatch:input_type -> corvo.v1.SealBatchRequest
-	5,  // 16: corvo.v1.BatchService.GetBatch:input_type -> corvo.v1.GetBatchRequest
-	8,  // 17: corvo.v1.BatchService.ListBatches:input_type -> corvo.v1.ListBatchesRequest
-	10, // 18: corvo.v1.BatchService.GetChain:input_type -> corvo.v1.GetChainRequest
-	14, // 19: corvo.v1.BatchService.ListChains:input_type -> corvo.v1.ListChainsRequest
-	16, // 20: corvo.v1.BatchService.GetDependencies:input_type -> corvo.v1.GetDependenciesRequest
-	18, // 21: corvo.v1.BatchService.GetChildren:input_type -> corvo.v1.GetChildrenRequest
-	1,  // 22: corvo.v1.BatchService.CreateBatch:output_type -> corvo.v1.CreateBatchResponse
-	3,  // 23: corvo.v1.BatchService.SealBatch:output_type -> corvo.v1.SealBatchResponse
-	6,  // 24: corvo.v1.BatchService.GetBatch:output_type -> corvo.v1.GetBatchResponse
-	9,  // 25: corvo.v1.BatchService.ListBatches:output_type -> corvo.v1.ListBatchesResponse
-	11, // 26: corvo.v1.BatchService.GetChain:output_type -> corvo.v1.GetChainResponse
-	15, // 27: corvo.v1.BatchService.ListChains:output_type -> corvo.v1.ListChainsResponse
-	17, // 28: corvo.v1.BatchService.GetDependencies:output_type -> corvo.v1.GetDependenciesResponse
-	19, // 29: corvo.v1.BatchService.GetChildren:output_type -> corvo.v1.GetChildrenResponse
-	22, // [22:30] is the sub-list for method output_type
-	14, // [14:22] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	20, // 0: corvo.v1.CreateBatchRequest.callback_options:type_name -> corvo.v1.JobOptions
+	4,  // 1: corvo.v1.SealBatchResponse.callback_job:type_name -> corvo.v1.CallbackJob
+	7,  // 2: corvo.v1.GetBatchResponse.batch:type_name -> corvo.v1.Batch
+	21, // 3: corvo.v1.Batch.created_at:type_name -> google.protobuf.Timestamp
+	21, // 4: corvo.v1.Batch.completed_at:type_name -> google.protobuf.Timestamp
+	7,  // 5: corvo.v1.ListBatchesResponse.batches:type_name -> corvo.v1.Batch
+	12, // 6: corvo.v1.GetChainResponse.chain:type_name -> corvo.v1.ChainInfo
+	13, // 7: corvo.v1.ChainInfo.steps:type_name -> corvo.v1.ChainStepInfo
+	13, // 8: corvo.v1.ChainInfo.on_failure:type_name -> corvo.v1.ChainStepInfo
+	13, // 9: corvo.v1.ChainInfo.on_exit:type_name -> corvo.v1.ChainStepInfo
+	21, // 10: corvo.v1.ChainInfo.created_at:type_name -> google.protobuf.Timestamp
+	21, // 11: corvo.v1.ChainInfo.ended_at:type_name -> google.protobuf.Timestamp
+	12, // 12: corvo.v1.ListChainsResponse.chains:type_name -> corvo.v1.ChainInfo
+	22, // 13: corvo.v1.GetDependenciesResponse.depends_on:type_name -> corvo.v1.JobDependency
+	23, // 14: corvo.v1.GetChildrenResponse.jobs:type_name -> corvo.v1.JobSummary
+	0,  // 15: corvo.v1.BatchService.CreateBatch:input_type -> corvo.v1.CreateBatchRequest
+	2,  // 16: corvo.v1.BatchService.SealBatch:input_type -> corvo.v1.SealBatchRequest
+	5,  // 17: corvo.v1.BatchService.GetBatch:input_type -> corvo.v1.GetBatchRequest
+	8,  // 18: corvo.v1.BatchService.ListBatches:input_type -> corvo.v1.ListBatchesRequest
+	10, // 19: corvo.v1.BatchService.GetChain:input_type -> corvo.v1.GetChainRequest
+	14, // 20: corvo.v1.BatchService.ListChains:input_type -> corvo.v1.ListChainsRequest
+	16, // 21: corvo.v1.BatchService.GetDependencies:input_type -> corvo.v1.GetDependenciesRequest
+	18, // 22: corvo.v1.BatchService.GetChildren:input_type -> corvo.v1.GetChildrenRequest
+	1,  // 23: corvo.v1.BatchService.CreateBatch:output_type -> corvo.v1.CreateBatchResponse
+	3,  // 24: corvo.v1.BatchService.SealBatch:output_type -> corvo.v1.SealBatchResponse
+	6,  // 25: corvo.v1.BatchService.GetBatch:output_type -> corvo.v1.GetBatchResponse
+	9,  // 26: corvo.v1.BatchService.ListBatches:output_type -> corvo.v1.ListBatchesResponse
+	11, // 27: corvo.v1.BatchService.GetChain:output_type -> corvo.v1.GetChainResponse
+	15, // 28: corvo.v1.BatchService.ListChains:output_type -> corvo.v1.ListChainsResponse
+	17, // 29: corvo.v1.BatchService.GetDependencies:output_type -> corvo.v1.GetDependenciesResponse
+	19, // 30: corvo.v1.BatchService.GetChildren:output_type -> corvo.v1.GetChildrenResponse
+	23, // [23:31] is the sub-list for method output_type
+	15, // [15:23] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_batch_proto_init() }
@@ -1690,6 +1702,7 @@ func file_corvo_v1_batch_proto_init() {
 	}
 	file_corvo_v1_job_proto_init()
 	file_corvo_v1_search_proto_init()
+	file_corvo_v1_worker_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -173,6 +173,8 @@ type PutScheduleRequest struct {
 	Paused *bool `protobuf:"varint,8,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	// Description for people, at most 1,024 bytes.
 	Description string `protobuf:"bytes,9,opt,name=description,proto3" json:"description,omitempty"`
+	// The set that declares the schedule. Set by the server; values of callers are ignored.
+	Set string `protobuf:"bytes,108,opt,name=set,proto3" json:"set,omitempty"`
 	// Principal that made this call. Set by the server; values of callers are ignored.
 	Principal string `protobuf:"bytes,109,opt,name=principal,proto3" json:"principal,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
@@ -277,6 +279,13 @@ func (x *PutScheduleRequest) GetDescription() string {
 	return ""
 }
 
+func (x *PutScheduleRequest) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
 func (x *PutScheduleRequest) GetPrincipal() string {
 	if x != nil {
 		return x.Principal
@@ -371,6 +380,303 @@ func (x *PutScheduleResponse) GetLogIndex() uint64 {
 	return 0
 }
 
+// All schedules of one set.
+type DeclareSchedulesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the set, 1 to 255 bytes. Usually the name of the application. Required.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Up to 200 schedules with different names, in any order. They must not have `request_id` or `validate_only`. An
+	// existing schedule with one of these names joins the set, unless it belongs to another set, which is an error.
+	// Empty: the set has no schedules.
+	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
+	// True: this version counts as the newest and takes effect at once. Use it in a deploy script that declares the set
+	// only once. Default: false.
+	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	// Digest that identifies this version of the set. Set by the server; values of callers are ignored.
+	Version string `protobuf:"bytes,108,opt,name=version,proto3" json:"version,omitempty"`
+	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+	// false.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeclareSchedulesRequest) Reset() {
+	*x = DeclareSchedulesRequest{}
+	mi := &file_corvo_v1_schedule_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeclareSchedulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeclareSchedulesRequest) ProtoMessage() {}
+
+func (x *DeclareSchedulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_schedule_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeclareSchedulesRequest.ProtoReflect.Descriptor instead.
+func (*DeclareSchedulesRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DeclareSchedulesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeclareSchedulesRequest) GetSchedules() []*PutScheduleRequest {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
+func (x *DeclareSchedulesRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *DeclareSchedulesRequest) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *DeclareSchedulesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *DeclareSchedulesRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// Result of DeclareSchedules.
+type DeclareSchedulesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True: the declared version is in effect. False: a newer version is, and no schedule was changed.
+	InEffect bool `protobuf:"varint,1,opt,name=in_effect,json=inEffect,proto3" json:"in_effect,omitempty"`
+	// Number of schedules that this call created.
+	Created int32 `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
+	// Number of schedules that this call changed.
+	Updated int32 `protobuf:"varint,3,opt,name=updated,proto3" json:"updated,omitempty"`
+	// Number of schedules that this call deleted.
+	Deleted int32 `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// How long a running worker waits before it declares the set again, in milliseconds.
+	RepeatAfterMs uint32 `protobuf:"varint,5,opt,name=repeat_after_ms,json=repeatAfterMs,proto3" json:"repeat_after_ms,omitempty"`
+	// Log index at which the request was executed.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeclareSchedulesResponse) Reset() {
+	*x = DeclareSchedulesResponse{}
+	mi := &file_corvo_v1_schedule_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeclareSchedulesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeclareSchedulesResponse) ProtoMessage() {}
+
+func (x *DeclareSchedulesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_schedule_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeclareSchedulesResponse.ProtoReflect.Descriptor instead.
+func (*DeclareSchedulesResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DeclareSchedulesResponse) GetInEffect() bool {
+	if x != nil {
+		return x.InEffect
+	}
+	return false
+}
+
+func (x *DeclareSchedulesResponse) GetCreated() int32 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *DeclareSchedulesResponse) GetUpdated() int32 {
+	if x != nil {
+		return x.Updated
+	}
+	return 0
+}
+
+func (x *DeclareSchedulesResponse) GetDeleted() int32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
+func (x *DeclareSchedulesResponse) GetRepeatAfterMs() uint32 {
+	if x != nil {
+		return x.RepeatAfterMs
+	}
+	return 0
+}
+
+func (x *DeclareSchedulesResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// Identifies the set.
+type DeleteScheduleSetRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+	// false.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteScheduleSetRequest) Reset() {
+	*x = DeleteScheduleSetRequest{}
+	mi := &file_corvo_v1_schedule_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteScheduleSetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteScheduleSetRequest) ProtoMessage() {}
+
+func (x *DeleteScheduleSetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_schedule_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteScheduleSetRequest.ProtoReflect.Descriptor instead.
+func (*DeleteScheduleSetRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DeleteScheduleSetRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeleteScheduleSetRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *DeleteScheduleSetRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// Result of DeleteScheduleSet.
+type DeleteScheduleSetResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of schedules that were deleted.
+	Deleted       int32 `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteScheduleSetResponse) Reset() {
+	*x = DeleteScheduleSetResponse{}
+	mi := &file_corvo_v1_schedule_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteScheduleSetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteScheduleSetResponse) ProtoMessage() {}
+
+func (x *DeleteScheduleSetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_schedule_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteScheduleSetResponse.ProtoReflect.Descriptor instead.
+func (*DeleteScheduleSetResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DeleteScheduleSetResponse) GetDeleted() int32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
 // A schedule with its state.
 type Schedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -414,14 +720,17 @@ type Schedule struct {
 	// The slot whose job waits for the previous one to end. Absent: none.
 	BufferedSlotAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=buffered_slot_at,json=bufferedSlotAt,proto3" json:"buffered_slot_at,omitempty"`
 	// Principal that created or last changed the schedule. Events of its jobs name the same principal. Empty: unknown.
-	Principal     string `protobuf:"bytes,20,opt,name=principal,proto3" json:"principal,omitempty"`
+	Principal string `protobuf:"bytes,20,opt,name=principal,proto3" json:"principal,omitempty"`
+	// The set that declares this schedule (DeclareSchedules). Such a schedule can be paused, resumed and run by hand, but
+	// only a declaration changes or deletes it. Empty: none.
+	Set           string `protobuf:"bytes,21,opt,name=set,proto3" json:"set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[2]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -433,7 +742,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[2]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -446,7 +755,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Schedule) GetName() string {
@@ -589,6 +898,13 @@ func (x *Schedule) GetPrincipal() string {
 	return ""
 }
 
+func (x *Schedule) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
 // Selects a page of schedules.
 type ListSchedulesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -604,7 +920,7 @@ type ListSchedulesRequest struct {
 
 func (x *ListSchedulesRequest) Reset() {
 	*x = ListSchedulesRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[3]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +932,7 @@ func (x *ListSchedulesRequest) String() string {
 func (*ListSchedulesRequest) ProtoMessage() {}
 
 func (x *ListSchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[3]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +945,7 @@ func (x *ListSchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulesRequest.ProtoReflect.Descriptor instead.
 func (*ListSchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListSchedulesRequest) GetLimit() int32 {
@@ -668,7 +984,7 @@ type ListSchedulesResponse struct {
 
 func (x *ListSchedulesResponse) Reset() {
 	*x = ListSchedulesResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[4]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +996,7 @@ func (x *ListSchedulesResponse) String() string {
 func (*ListSchedulesResponse) ProtoMessage() {}
 
 func (x *ListSchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[4]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +1009,7 @@ func (x *ListSchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedulesResponse.ProtoReflect.Descriptor instead.
 func (*ListSchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListSchedulesResponse) GetSchedules() []*Schedule {
@@ -730,7 +1046,7 @@ type GetScheduleRequest struct {
 
 func (x *GetScheduleRequest) Reset() {
 	*x = GetScheduleRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[5]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +1058,7 @@ func (x *GetScheduleRequest) String() string {
 func (*GetScheduleRequest) ProtoMessage() {}
 
 func (x *GetScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[5]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +1071,7 @@ func (x *GetScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetScheduleRequest.ProtoReflect.Descriptor instead.
 func (*GetScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetScheduleRequest) GetName() string {
@@ -785,7 +1101,7 @@ type GetScheduleResponse struct {
 
 func (x *GetScheduleResponse) Reset() {
 	*x = GetScheduleResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[6]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +1113,7 @@ func (x *GetScheduleResponse) String() string {
 func (*GetScheduleResponse) ProtoMessage() {}
 
 func (x *GetScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[6]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +1126,7 @@ func (x *GetScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetScheduleResponse.ProtoReflect.Descriptor instead.
 func (*GetScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetScheduleResponse) GetSchedule() *Schedule {
@@ -843,7 +1159,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[7]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -855,7 +1171,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[7]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -868,7 +1184,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -901,7 +1217,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[8]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1229,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[8]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1242,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{12}
 }
 
 // Identifies the schedule.
@@ -945,7 +1261,7 @@ type PauseScheduleRequest struct {
 
 func (x *PauseScheduleRequest) Reset() {
 	*x = PauseScheduleRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[9]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -957,7 +1273,7 @@ func (x *PauseScheduleRequest) String() string {
 func (*PauseScheduleRequest) ProtoMessage() {}
 
 func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[9]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -970,7 +1286,7 @@ func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
 func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PauseScheduleRequest) GetName() string {
@@ -1003,7 +1319,7 @@ type PauseScheduleResponse struct {
 
 func (x *PauseScheduleResponse) Reset() {
 	*x = PauseScheduleResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[10]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +1331,7 @@ func (x *PauseScheduleResponse) String() string {
 func (*PauseScheduleResponse) ProtoMessage() {}
 
 func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[10]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,7 +1344,7 @@ func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
 func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{14}
 }
 
 // Identifies the schedule.
@@ -1047,7 +1363,7 @@ type ResumeScheduleRequest struct {
 
 func (x *ResumeScheduleRequest) Reset() {
 	*x = ResumeScheduleRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[11]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1059,7 +1375,7 @@ func (x *ResumeScheduleRequest) String() string {
 func (*ResumeScheduleRequest) ProtoMessage() {}
 
 func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[11]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1072,7 +1388,7 @@ func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ResumeScheduleRequest) GetName() string {
@@ -1105,7 +1421,7 @@ type ResumeScheduleResponse struct {
 
 func (x *ResumeScheduleResponse) Reset() {
 	*x = ResumeScheduleResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[12]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1433,7 @@ func (x *ResumeScheduleResponse) String() string {
 func (*ResumeScheduleResponse) ProtoMessage() {}
 
 func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[12]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1446,7 @@ func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
 func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{16}
 }
 
 // Identifies the schedule.
@@ -1149,7 +1465,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[13]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1477,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[13]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1490,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -1213,7 +1529,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[14]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1541,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[14]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1554,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RunScheduleResponse) GetJobId() string {
@@ -1281,7 +1597,7 @@ type NextRunsRequest struct {
 
 func (x *NextRunsRequest) Reset() {
 	*x = NextRunsRequest{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[15]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1609,7 @@ func (x *NextRunsRequest) String() string {
 func (*NextRunsRequest) ProtoMessage() {}
 
 func (x *NextRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[15]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1622,7 @@ func (x *NextRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextRunsRequest.ProtoReflect.Descriptor instead.
 func (*NextRunsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *NextRunsRequest) GetName() string {
@@ -1357,7 +1673,7 @@ type NextRunsResponse struct {
 
 func (x *NextRunsResponse) Reset() {
 	*x = NextRunsResponse{}
-	mi := &file_corvo_v1_schedule_proto_msgTypes[16]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1685,7 @@ func (x *NextRunsResponse) String() string {
 func (*NextRunsResponse) ProtoMessage() {}
 
 func (x *NextRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_schedule_proto_msgTypes[16]
+	mi := &file_corvo_v1_schedule_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1698,7 @@ func (x *NextRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextRunsResponse.ProtoReflect.Descriptor instead.
 func (*NextRunsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_schedule_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *NextRunsResponse) GetRuns() []*timestamppb.Timestamp {
@@ -1403,7 +1719,7 @@ var File_corvo_v1_schedule_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\n" +
-	"\x17corvo/v1/schedule.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\x04\n" +
+	"\x17corvo/v1/schedule.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa3\x04\n" +
 	"\x12PutScheduleRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12 \n" +
 	"\x04cron\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\xff\x01\x98\x01\x06R\x04cron\x12%\n" +
@@ -1414,7 +1730,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x06jitter\x18\a \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\n" +
 	"R\x06jitter\x12\x1b\n" +
 	"\x06paused\x18\b \x01(\bH\x00R\x06paused\x88\x01\x01\x12)\n" +
-	"\vdescription\x18\t \x01(\tB\a\x8a\xb5\x18\x03`\x80\bR\vdescription\x12$\n" +
+	"\vdescription\x18\t \x01(\tB\a\x8a\xb5\x18\x03`\x80\bR\vdescription\x12\x18\n" +
+	"\x03set\x18l \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x03set\x12$\n" +
 	"\tprincipal\x18m \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tprincipal\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
@@ -1424,7 +1741,30 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x04name\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\"\n" +
 	"\breplaced\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\breplaced\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xe1\x06\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x02\n" +
+	"\x17DeclareSchedulesRequest\x12\x1f\n" +
+	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12C\n" +
+	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\a\x8a\xb5\x18\x03h\xc8\x01R\tschedules\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12 \n" +
+	"\aversion\x18l \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\aversion\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x87\x02\n" +
+	"\x18DeclareSchedulesResponse\x12#\n" +
+	"\tin_effect\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\binEffect\x12 \n" +
+	"\acreated\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\acreated\x12 \n" +
+	"\aupdated\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\aupdated\x12 \n" +
+	"\adeleted\x18\x04 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x122\n" +
+	"\x0frepeat_after_ms\x18\x05 \x01(\rB\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\rrepeatAfterMs\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x01\n" +
+	"\x18DeleteScheduleSetRequest\x12\x1f\n" +
+	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"E\n" +
+	"\x19DeleteScheduleSetResponse\x12 \n" +
+	"\adeleted\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01\"\xfb\x06\n" +
 	"\bSchedule\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x18\n" +
 	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1a\n" +
@@ -1449,7 +1789,8 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\askipped\x18\x11 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\askipped\x12\x1e\n" +
 	"\x06missed\x18\x12 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06missed\x12D\n" +
 	"\x10buffered_slot_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\x0ebufferedSlotAt\x12\x1c\n" +
-	"\tprincipal\x18\x14 \x01(\tR\tprincipal\"\x80\x01\n" +
+	"\tprincipal\x18\x14 \x01(\tR\tprincipal\x12\x18\n" +
+	"\x03set\x18\x15 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x03set\"\x80\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x124\n" +
 	"\n" +
@@ -1511,24 +1852,28 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x1bCATCH_UP_POLICY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_LAST\x10\x01\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_NONE\x10\x02\x12\x17\n" +
-	"\x13CATCH_UP_POLICY_ALL\x10\x032\xa3\v\n" +
-	"\x0fScheduleService\x12\xc5\x01\n" +
-	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"y\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x16\n" +
-	"\tschedules\x12\x05write\x18\x06 \x02\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\x9b\x01\n" +
-	"\rListSchedules\x12\x1e.corvo.v1.ListSchedulesRequest\x1a\x1f.corvo.v1.ListSchedulesResponse\"I\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x15\n" +
-	"\tschedules\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x13\x12\x11/api/v1/schedules\x90\x02\x01\x12\xa6\x01\n" +
-	"\vGetSchedule\x12\x1c.corvo.v1.GetScheduleRequest\x1a\x1d.corvo.v1.GetScheduleResponse\"Z\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x15\n" +
-	"\tschedules\x12\x04read\x18\x03 \x02\x82\xd3\xe4\x93\x02$b\bschedule\x12\x18/api/v1/schedules/{name}\x90\x02\x01\x12\xad\x01\n" +
-	"\x0eDeleteSchedule\x12\x1f.corvo.v1.DeleteScheduleRequest\x1a .corvo.v1.DeleteScheduleResponse\"X\x92\xb5\x18\x19*\adeleted2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +
-	"\tschedules\x12\x06delete\x18\x06 \x02\x82\xd3\xe4\x93\x02\x1a*\x18/api/v1/schedules/{name}\x12\xb1\x01\n" +
-	"\rPauseSchedule\x12\x1e.corvo.v1.PauseScheduleRequest\x1a\x1f.corvo.v1.PauseScheduleResponse\"_\x92\xb5\x18\x18*\x06paused2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x16\n" +
-	"\tschedules\x12\x05pause\x18\x06 \x02\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/schedules/{name}/pause\x12\xb7\x01\n" +
-	"\x0eResumeSchedule\x12\x1f.corvo.v1.ResumeScheduleRequest\x1a .corvo.v1.ResumeScheduleResponse\"b\x92\xb5\x18\x19*\aresumed2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +
-	"\tschedules\x12\x06resume\x18\x06 \x02\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/schedules/{name}/resume\x12\xb2\x01\n" +
-	"\vRunSchedule\x12\x1c.corvo.v1.RunScheduleRequest\x1a\x1d.corvo.v1.RunScheduleResponse\"f\x92\xb5\x18!\b\xc9\x01\x12\tduplicate\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x16\n" +
-	"\tschedules\x12\x05write\x18\x06 \x02\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/schedules/{name}/run\x12\xad\x01\n" +
-	"\bNextRuns\x12\x19.corvo.v1.NextRunsRequest\x1a\x1a.corvo.v1.NextRunsResponse\"j\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x15\n" +
-	"\tschedules\x12\x04read\x18\x03 \x02\x82\xd3\xe4\x93\x024Z\x13\x12\x11/api/v1/next-runs\x12\x1d/api/v1/schedules/{name}/next\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x13CATCH_UP_POLICY_ALL\x10\x032\xa4\x0e\n" +
+	"\x0fScheduleService\x12\xc7\x01\n" +
+	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"{\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
+	"\tschedules\x12\x05write\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xb6\x01\n" +
+	"\x10DeclareSchedules\x12!.corvo.v1.DeclareSchedulesRequest\x1a\".corvo.v1.DeclareSchedulesResponse\"[\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1c\n" +
+	"\rschedule-sets\x12\x05write\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x02!:\x01*\x1a\x1c/api/v1/schedule-sets/{name}\x12\xb5\x01\n" +
+	"\x11DeleteScheduleSet\x12\".corvo.v1.DeleteScheduleSetRequest\x1a#.corvo.v1.DeleteScheduleSetResponse\"W\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1b\n" +
+	"\rschedule-sets\x12\x06delete\x18\x06 \x02\x82\xd3\xe4\x93\x02\x1e*\x1c/api/v1/schedule-sets/{name}\x12\x9d\x01\n" +
+	"\rListSchedules\x12\x1e.corvo.v1.ListSchedulesRequest\x1a\x1f.corvo.v1.ListSchedulesResponse\"K\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +
+	"\tschedules\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x13\x12\x11/api/v1/schedules\x90\x02\x01\x12\xa8\x01\n" +
+	"\vGetSchedule\x12\x1c.corvo.v1.GetScheduleRequest\x1a\x1d.corvo.v1.GetScheduleResponse\"\\\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +
+	"\tschedules\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x02$b\bschedule\x12\x18/api/v1/schedules/{name}\x90\x02\x01\x12\xaf\x01\n" +
+	"\x0eDeleteSchedule\x12\x1f.corvo.v1.DeleteScheduleRequest\x1a .corvo.v1.DeleteScheduleResponse\"Z\x92\xb5\x18\x19*\adeleted2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x19\n" +
+	"\tschedules\x12\x06delete\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x02\x1a*\x18/api/v1/schedules/{name}\x12\xb3\x01\n" +
+	"\rPauseSchedule\x12\x1e.corvo.v1.PauseScheduleRequest\x1a\x1f.corvo.v1.PauseScheduleResponse\"a\x92\xb5\x18\x18*\x06paused2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
+	"\tschedules\x12\x05pause\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/schedules/{name}/pause\x12\xb9\x01\n" +
+	"\x0eResumeSchedule\x12\x1f.corvo.v1.ResumeScheduleRequest\x1a .corvo.v1.ResumeScheduleResponse\"d\x92\xb5\x18\x19*\aresumed2\x0eSCHEDULE_ERROR\xa2\xb5\x18\x19\n" +
+	"\tschedules\x12\x06resume\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/schedules/{name}/resume\x12\xb4\x01\n" +
+	"\vRunSchedule\x12\x1c.corvo.v1.RunScheduleRequest\x1a\x1d.corvo.v1.RunScheduleResponse\"h\x92\xb5\x18!\b\xc9\x01\x12\tduplicate\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
+	"\tschedules\x12\x05write\x18\x06 \x02@\x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/schedules/{name}/run\x12\xaf\x01\n" +
+	"\bNextRuns\x12\x19.corvo.v1.NextRunsRequest\x1a\x1a.corvo.v1.NextRunsResponse\"l\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +
+	"\tschedules\x12\x04read\x18\x03 \x02@\x01\x82\xd3\xe4\x93\x024Z\x13\x12\x11/api/v1/next-runs\x12\x1d/api/v1/schedules/{name}/next\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_schedule_proto_rawDescOnce sync.Once
@@ -1543,66 +1888,75 @@ func file_corvo_v1_schedule_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_schedule_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_schedule_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_corvo_v1_schedule_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_v1_schedule_proto_goTypes = []any{
-	(OverlapPolicy)(0),             // 0: corvo.v1.OverlapPolicy
-	(CatchUpPolicy)(0),             // 1: corvo.v1.CatchUpPolicy
-	(*PutScheduleRequest)(nil),     // 2: corvo.v1.PutScheduleRequest
-	(*PutScheduleResponse)(nil),    // 3: corvo.v1.PutScheduleResponse
-	(*Schedule)(nil),               // 4: corvo.v1.Schedule
-	(*ListSchedulesRequest)(nil),   // 5: corvo.v1.ListSchedulesRequest
-	(*ListSchedulesResponse)(nil),  // 6: corvo.v1.ListSchedulesResponse
-	(*GetScheduleRequest)(nil),     // 7: corvo.v1.GetScheduleRequest
-	(*GetScheduleResponse)(nil),    // 8: corvo.v1.GetScheduleResponse
-	(*DeleteScheduleRequest)(nil),  // 9: corvo.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil), // 10: corvo.v1.DeleteScheduleResponse
-	(*PauseScheduleRequest)(nil),   // 11: corvo.v1.PauseScheduleRequest
-	(*PauseScheduleResponse)(nil),  // 12: corvo.v1.PauseScheduleResponse
-	(*ResumeScheduleRequest)(nil),  // 13: corvo.v1.ResumeScheduleRequest
-	(*ResumeScheduleResponse)(nil), // 14: corvo.v1.ResumeScheduleResponse
-	(*RunScheduleRequest)(nil),     // 15: corvo.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),    // 16: corvo.v1.RunScheduleResponse
-	(*NextRunsRequest)(nil),        // 17: corvo.v1.NextRunsRequest
-	(*NextRunsResponse)(nil),       // 18: corvo.v1.NextRunsResponse
-	(*EnqueueRequest)(nil),         // 19: corvo.v1.EnqueueRequest
-	(*timestamppb.Timestamp)(nil),  // 20: google.protobuf.Timestamp
+	(OverlapPolicy)(0),                // 0: corvo.v1.OverlapPolicy
+	(CatchUpPolicy)(0),                // 1: corvo.v1.CatchUpPolicy
+	(*PutScheduleRequest)(nil),        // 2: corvo.v1.PutScheduleRequest
+	(*PutScheduleResponse)(nil),       // 3: corvo.v1.PutScheduleResponse
+	(*DeclareSchedulesRequest)(nil),   // 4: corvo.v1.DeclareSchedulesRequest
+	(*DeclareSchedulesResponse)(nil),  // 5: corvo.v1.DeclareSchedulesResponse
+	(*DeleteScheduleSetRequest)(nil),  // 6: corvo.v1.DeleteScheduleSetRequest
+	(*DeleteScheduleSetResponse)(nil), // 7: corvo.v1.DeleteScheduleSetResponse
+	(*Schedule)(nil),                  // 8: corvo.v1.Schedule
+	(*ListSchedulesRequest)(nil),      // 9: corvo.v1.ListSchedulesRequest
+	(*ListSchedulesResponse)(nil),     // 10: corvo.v1.ListSchedulesResponse
+	(*GetScheduleRequest)(nil),        // 11: corvo.v1.GetScheduleRequest
+	(*GetScheduleResponse)(nil),       // 12: corvo.v1.GetScheduleResponse
+	(*DeleteScheduleRequest)(nil),     // 13: corvo.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),    // 14: corvo.v1.DeleteScheduleResponse
+	(*PauseScheduleRequest)(nil),      // 15: corvo.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),     // 16: corvo.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),     // 17: corvo.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),    // 18: corvo.v1.ResumeScheduleResponse
+	(*RunScheduleRequest)(nil),        // 19: corvo.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),       // 20: corvo.v1.RunScheduleResponse
+	(*NextRunsRequest)(nil),           // 21: corvo.v1.NextRunsRequest
+	(*NextRunsResponse)(nil),          // 22: corvo.v1.NextRunsResponse
+	(*EnqueueRequest)(nil),            // 23: corvo.v1.EnqueueRequest
+	(*timestamppb.Timestamp)(nil),     // 24: google.protobuf.Timestamp
 }
 var file_corvo_v1_schedule_proto_depIdxs = []int32{
-	19, // 0: corvo.v1.PutScheduleRequest.job:type_name -> corvo.v1.EnqueueRequest
+	23, // 0: corvo.v1.PutScheduleRequest.job:type_name -> corvo.v1.EnqueueRequest
 	0,  // 1: corvo.v1.PutScheduleRequest.overlap:type_name -> corvo.v1.OverlapPolicy
 	1,  // 2: corvo.v1.PutScheduleRequest.catch_up:type_name -> corvo.v1.CatchUpPolicy
-	19, // 3: corvo.v1.Schedule.job:type_name -> corvo.v1.EnqueueRequest
-	0,  // 4: corvo.v1.Schedule.overlap:type_name -> corvo.v1.OverlapPolicy
-	1,  // 5: corvo.v1.Schedule.catch_up:type_name -> corvo.v1.CatchUpPolicy
-	20, // 6: corvo.v1.Schedule.created_at:type_name -> google.protobuf.Timestamp
-	20, // 7: corvo.v1.Schedule.updated_at:type_name -> google.protobuf.Timestamp
-	20, // 8: corvo.v1.Schedule.next_run_at:type_name -> google.protobuf.Timestamp
-	20, // 9: corvo.v1.Schedule.last_slot_at:type_name -> google.protobuf.Timestamp
-	20, // 10: corvo.v1.Schedule.buffered_slot_at:type_name -> google.protobuf.Timestamp
-	4,  // 11: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
-	4,  // 12: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
-	20, // 13: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
-	2,  // 14: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
-	5,  // 15: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
-	7,  // 16: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
-	9,  // 17: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
-	11, // 18: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
-	13, // 19: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
-	15, // 20: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
-	17, // 21: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
-	3,  // 22: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
-	6,  // 23: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
-	8,  // 24: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
-	10, // 25: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
-	12, // 26: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
-	14, // 27: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
-	16, // 28: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
-	18, // 29: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
-	22, // [22:30] is the sub-list for method output_type
-	14, // [14:22] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	2,  // 3: corvo.v1.DeclareSchedulesRequest.schedules:type_name -> corvo.v1.PutScheduleRequest
+	23, // 4: corvo.v1.Schedule.job:type_name -> corvo.v1.EnqueueRequest
+	0,  // 5: corvo.v1.Schedule.overlap:type_name -> corvo.v1.OverlapPolicy
+	1,  // 6: corvo.v1.Schedule.catch_up:type_name -> corvo.v1.CatchUpPolicy
+	24, // 7: corvo.v1.Schedule.created_at:type_name -> google.protobuf.Timestamp
+	24, // 8: corvo.v1.Schedule.updated_at:type_name -> google.protobuf.Timestamp
+	24, // 9: corvo.v1.Schedule.next_run_at:type_name -> google.protobuf.Timestamp
+	24, // 10: corvo.v1.Schedule.last_slot_at:type_name -> google.protobuf.Timestamp
+	24, // 11: corvo.v1.Schedule.buffered_slot_at:type_name -> google.protobuf.Timestamp
+	8,  // 12: corvo.v1.ListSchedulesResponse.schedules:type_name -> corvo.v1.Schedule
+	8,  // 13: corvo.v1.GetScheduleResponse.schedule:type_name -> corvo.v1.Schedule
+	24, // 14: corvo.v1.NextRunsResponse.runs:type_name -> google.protobuf.Timestamp
+	2,  // 15: corvo.v1.ScheduleService.PutSchedule:input_type -> corvo.v1.PutScheduleRequest
+	4,  // 16: corvo.v1.ScheduleService.DeclareSchedules:input_type -> corvo.v1.DeclareSchedulesRequest
+	6,  // 17: corvo.v1.ScheduleService.DeleteScheduleSet:input_type -> corvo.v1.DeleteScheduleSetRequest
+	9,  // 18: corvo.v1.ScheduleService.ListSchedules:input_type -> corvo.v1.ListSchedulesRequest
+	11, // 19: corvo.v1.ScheduleService.GetSchedule:input_type -> corvo.v1.GetScheduleRequest
+	13, // 20: corvo.v1.ScheduleService.DeleteSchedule:input_type -> corvo.v1.DeleteScheduleRequest
+	15, // 21: corvo.v1.ScheduleService.PauseSchedule:input_type -> corvo.v1.PauseScheduleRequest
+	17, // 22: corvo.v1.ScheduleService.ResumeSchedule:input_type -> corvo.v1.ResumeScheduleRequest
+	19, // 23: corvo.v1.ScheduleService.RunSchedule:input_type -> corvo.v1.RunScheduleRequest
+	21, // 24: corvo.v1.ScheduleService.NextRuns:input_type -> corvo.v1.NextRunsRequest
+	3,  // 25: corvo.v1.ScheduleService.PutSchedule:output_type -> corvo.v1.PutScheduleResponse
+	5,  // 26: corvo.v1.ScheduleService.DeclareSchedules:output_type -> corvo.v1.DeclareSchedulesResponse
+	7,  // 27: corvo.v1.ScheduleService.DeleteScheduleSet:output_type -> corvo.v1.DeleteScheduleSetResponse
+	10, // 28: corvo.v1.ScheduleService.ListSchedules:output_type -> corvo.v1.ListSchedulesResponse
+	12, // 29: corvo.v1.ScheduleService.GetSchedule:output_type -> corvo.v1.GetScheduleResponse
+	14, // 30: corvo.v1.ScheduleService.DeleteSchedule:output_type -> corvo.v1.DeleteScheduleResponse
+	16, // 31: corvo.v1.ScheduleService.PauseSchedule:output_type -> corvo.v1.PauseScheduleResponse
+	18, // 32: corvo.v1.ScheduleService.ResumeSchedule:output_type -> corvo.v1.ResumeScheduleResponse
+	20, // 33: corvo.v1.ScheduleService.RunSchedule:output_type -> corvo.v1.RunScheduleResponse
+	22, // 34: corvo.v1.ScheduleService.NextRuns:output_type -> corvo.v1.NextRunsResponse
+	25, // [25:35] is the sub-list for method output_type
+	15, // [15:25] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_schedule_proto_init() }
@@ -1618,7 +1972,7 @@ func file_corvo_v1_schedule_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_schedule_proto_rawDesc), len(file_corvo_v1_schedule_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

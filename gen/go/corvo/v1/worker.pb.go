@@ -39,7 +39,7 @@ const (
 	EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED EnqueueOutcome = 2
 	// Another job holds its unique key; nothing was created.
 	EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE EnqueueOutcome = 3
-	// The item is invalid; nothing was created. `error` of the frame has the reason.
+	// The item was rejected, and nothing was created. `enqueue_errors` of the frame has the reason.
 	EnqueueOutcome_ENQUEUE_OUTCOME_REFUSED EnqueueOutcome = 4
 	// Created with the outcome that the request gave.
 	EnqueueOutcome_ENQUEUE_OUTCOME_ENDED EnqueueOutcome = 5
@@ -106,7 +106,7 @@ const (
 	AckOutcome_ACK_OUTCOME_NOT_ACTIVE AckOutcome = 3
 	// Another worker holds the lease now.
 	AckOutcome_ACK_OUTCOME_STALE_FENCE AckOutcome = 4
-	// The item is invalid. `error` of the frame has the reason.
+	// The item is invalid. In a frame, `ack_errors` has the reason.
 	AckOutcome_ACK_OUTCOME_REFUSED AckOutcome = 5
 	// The iteration of an agent job ended; the next one waits in the queue.
 	AckOutcome_ACK_OUTCOME_CONTINUED AckOutcome = 6
@@ -398,7 +398,10 @@ type ChainStep struct {
 	// Payload of the job as JSON text. Empty: `{}`. The server merges this object into the results of the previous step:
 	// `previous_job_id` and `previous_result`, or `failed_job_id`, `failed_step` and `error`. Members given here win. A
 	// value that is not an object is ignored.
-	PayloadJson   string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
+	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
+	// Options of this step's job. Not allowed on the first step, whose options are those of the request. Absent: the
+	// defaults.
+	Options       *JobOptions `protobuf:"bytes,100,opt,name=options,proto3" json:"options,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +448,159 @@ func (x *ChainStep) GetPayloadJson() string {
 		return x.PayloadJson
 	}
 	return ""
+}
+
+func (x *ChainStep) GetOptions() *JobOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+// Options of a job that the server adds later: a step of a chain, or the callback of a batch. Each field has the same
+// number and meaning as in EnqueueRequest. Delays count from the moment when the server adds the job.
+type JobOptions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// See EnqueueRequest.agent.
+	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
+	// See EnqueueRequest.priority.
+	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
+	// See EnqueueRequest.max_retries.
+	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
+	// See EnqueueRequest.retry_backoff.
+	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
+	// See EnqueueRequest.retry_base_delay.
+	RetryBaseDelay string `protobuf:"bytes,105,opt,name=retry_base_delay,json=retryBaseDelay,proto3" json:"retry_base_delay,omitempty"`
+	// See EnqueueRequest.retry_max_delay.
+	RetryMaxDelay string `protobuf:"bytes,106,opt,name=retry_max_delay,json=retryMaxDelay,proto3" json:"retry_max_delay,omitempty"`
+	// See EnqueueRequest.expire_after.
+	ExpireAfter string `protobuf:"bytes,108,opt,name=expire_after,json=expireAfter,proto3" json:"expire_after,omitempty"`
+	// See EnqueueRequest.tags_json.
+	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
+	// See EnqueueRequest.expire_after_ms.
+	ExpireAfterMs int64 `protobuf:"varint,113,opt,name=expire_after_ms,json=expireAfterMs,proto3" json:"expire_after_ms,omitempty"`
+	// See EnqueueRequest.retry_base_delay_ms.
+	RetryBaseDelayMs int64 `protobuf:"varint,114,opt,name=retry_base_delay_ms,json=retryBaseDelayMs,proto3" json:"retry_base_delay_ms,omitempty"`
+	// See EnqueueRequest.retry_max_delay_ms.
+	RetryMaxDelayMs int64 `protobuf:"varint,115,opt,name=retry_max_delay_ms,json=retryMaxDelayMs,proto3" json:"retry_max_delay_ms,omitempty"`
+	// See EnqueueRequest.delay_ms.
+	DelayMs       int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobOptions) Reset() {
+	*x = JobOptions{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobOptions) ProtoMessage() {}
+
+func (x *JobOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobOptions.ProtoReflect.Descriptor instead.
+func (*JobOptions) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *JobOptions) GetAgent() *AgentConfig {
+	if x != nil {
+		return x.Agent
+	}
+	return nil
+}
+
+func (x *JobOptions) GetPriority() string {
+	if x != nil {
+		return x.Priority
+	}
+	return ""
+}
+
+func (x *JobOptions) GetMaxRetries() int32 {
+	if x != nil && x.MaxRetries != nil {
+		return *x.MaxRetries
+	}
+	return 0
+}
+
+func (x *JobOptions) GetRetryBackoff() string {
+	if x != nil {
+		return x.RetryBackoff
+	}
+	return ""
+}
+
+func (x *JobOptions) GetRetryBaseDelay() string {
+	if x != nil {
+		return x.RetryBaseDelay
+	}
+	return ""
+}
+
+func (x *JobOptions) GetRetryMaxDelay() string {
+	if x != nil {
+		return x.RetryMaxDelay
+	}
+	return ""
+}
+
+func (x *JobOptions) GetExpireAfter() string {
+	if x != nil {
+		return x.ExpireAfter
+	}
+	return ""
+}
+
+func (x *JobOptions) GetTagsJson() string {
+	if x != nil {
+		return x.TagsJson
+	}
+	return ""
+}
+
+func (x *JobOptions) GetExpireAfterMs() int64 {
+	if x != nil {
+		return x.ExpireAfterMs
+	}
+	return 0
+}
+
+func (x *JobOptions) GetRetryBaseDelayMs() int64 {
+	if x != nil {
+		return x.RetryBaseDelayMs
+	}
+	return 0
+}
+
+func (x *JobOptions) GetRetryMaxDelayMs() int64 {
+	if x != nil {
+		return x.RetryMaxDelayMs
+	}
+	return 0
+}
+
+func (x *JobOptions) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
 }
 
 // One job to add. LifecycleEnqueueItem has the same fields with the same numbers.
@@ -555,7 +711,7 @@ type EnqueueRequest struct {
 
 func (x *EnqueueRequest) Reset() {
 	*x = EnqueueRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[4]
+	mi := &file_corvo_v1_worker_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -567,7 +723,7 @@ func (x *EnqueueRequest) String() string {
 func (*EnqueueRequest) ProtoMessage() {}
 
 func (x *EnqueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[4]
+	mi := &file_corvo_v1_worker_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -580,7 +736,7 @@ func (x *EnqueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *EnqueueRequest) GetQueue() string {
@@ -838,7 +994,7 @@ type JobEnding struct {
 
 func (x *JobEnding) Reset() {
 	*x = JobEnding{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -850,7 +1006,7 @@ func (x *JobEnding) String() string {
 func (*JobEnding) ProtoMessage() {}
 
 func (x *JobEnding) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -863,7 +1019,7 @@ func (x *JobEnding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnding.ProtoReflect.Descriptor instead.
 func (*JobEnding) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobEnding) GetState() string {
@@ -916,7 +1072,7 @@ type EnqueueResponse struct {
 
 func (x *EnqueueResponse) Reset() {
 	*x = EnqueueResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1084,7 @@ func (x *EnqueueResponse) String() string {
 func (*EnqueueResponse) ProtoMessage() {}
 
 func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1097,7 @@ func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EnqueueResponse) GetJobId() string {
@@ -1004,7 +1160,7 @@ type EnqueueBatchRequest struct {
 
 func (x *EnqueueBatchRequest) Reset() {
 	*x = EnqueueBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1172,7 @@ func (x *EnqueueBatchRequest) String() string {
 func (*EnqueueBatchRequest) ProtoMessage() {}
 
 func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1185,7 @@ func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EnqueueBatchRequest) GetJobs() []*EnqueueRequest {
@@ -1067,13 +1223,15 @@ type BatchCallback struct {
 	CallbackQueue string `protobuf:"bytes,1,opt,name=callback_queue,json=callbackQueue,proto3" json:"callback_queue,omitempty"`
 	// Payload of the callback job as JSON text, at most 256 KiB. Empty: `{}`.
 	CallbackPayloadJson string `protobuf:"bytes,2,opt,name=callback_payload_json,json=callbackPayloadJson,proto3" json:"callback_payload_json,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Options of the callback job. Absent: the defaults.
+	CallbackOptions *JobOptions `protobuf:"bytes,100,opt,name=callback_options,json=callbackOptions,proto3" json:"callback_options,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *BatchCallback) Reset() {
 	*x = BatchCallback{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1243,7 @@ func (x *BatchCallback) String() string {
 func (*BatchCallback) ProtoMessage() {}
 
 func (x *BatchCallback) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1256,7 @@ func (x *BatchCallback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCallback.ProtoReflect.Descriptor instead.
 func (*BatchCallback) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BatchCallback) GetCallbackQueue() string {
@@ -1113,6 +1271,13 @@ func (x *BatchCallback) GetCallbackPayloadJson() string {
 		return x.CallbackPayloadJson
 	}
 	return ""
+}
+
+func (x *BatchCallback) GetCallbackOptions() *JobOptions {
+	if x != nil {
+		return x.CallbackOptions
+	}
+	return nil
 }
 
 // Result of EnqueueBatch.
@@ -1134,7 +1299,7 @@ type EnqueueBatchResponse struct {
 
 func (x *EnqueueBatchResponse) Reset() {
 	*x = EnqueueBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1311,7 @@ func (x *EnqueueBatchResponse) String() string {
 func (*EnqueueBatchResponse) ProtoMessage() {}
 
 func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1324,7 @@ func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *EnqueueBatchResponse) GetJobIds() []string {
@@ -1212,7 +1377,7 @@ type EnqueuedJob struct {
 
 func (x *EnqueuedJob) Reset() {
 	*x = EnqueuedJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1224,7 +1389,7 @@ func (x *EnqueuedJob) String() string {
 func (*EnqueuedJob) ProtoMessage() {}
 
 func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1237,7 +1402,7 @@ func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueuedJob.ProtoReflect.Descriptor instead.
 func (*EnqueuedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EnqueuedJob) GetId() string {
@@ -1289,7 +1454,7 @@ type EnqueueWebhookRequest struct {
 
 func (x *EnqueueWebhookRequest) Reset() {
 	*x = EnqueueWebhookRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1301,7 +1466,7 @@ func (x *EnqueueWebhookRequest) String() string {
 func (*EnqueueWebhookRequest) ProtoMessage() {}
 
 func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1314,7 +1479,7 @@ func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EnqueueWebhookRequest) GetQueue() string {
@@ -1397,7 +1562,7 @@ type EnqueueWebhookResponse struct {
 
 func (x *EnqueueWebhookResponse) Reset() {
 	*x = EnqueueWebhookResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1574,7 @@ func (x *EnqueueWebhookResponse) String() string {
 func (*EnqueueWebhookResponse) ProtoMessage() {}
 
 func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1587,7 @@ func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EnqueueWebhookResponse) GetJobId() string {
@@ -1476,7 +1641,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1488,7 +1653,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1501,7 +1666,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FetchRequest) GetQueues() []string {
@@ -1586,7 +1751,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1763,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1776,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FetchResponse) GetFound() bool {
@@ -1726,6 +1891,10 @@ type FetchBatchRequest struct {
 	LeaseDuration int32 `protobuf:"varint,4,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	// Maximum number of jobs. 0 or less: 1, above 10,000: 10,000. REST: at most 512.
 	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	// How many of the requested jobs the worker can start at once. The others are fetched ahead and wait in the worker.
+	// The fetch does not take a job ahead if waiting could harm it: a job on its last attempt, a job that is suspected of
+	// crashing workers, or a job with `start_now`. With 0, the fetch never waits for a job. Absent: all of them.
+	FreeSlots *uint32 `protobuf:"varint,101,opt,name=free_slots,json=freeSlots,proto3,oneof" json:"free_slots,omitempty"`
 	// Idempotency key: a retry returns those of its leases that still exist. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
@@ -1737,7 +1906,7 @@ type FetchBatchRequest struct {
 
 func (x *FetchBatchRequest) Reset() {
 	*x = FetchBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1918,7 @@ func (x *FetchBatchRequest) String() string {
 func (*FetchBatchRequest) ProtoMessage() {}
 
 func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1931,7 @@ func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchRequest.ProtoReflect.Descriptor instead.
 func (*FetchBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchBatchRequest) GetQueues() []string {
@@ -1796,6 +1965,13 @@ func (x *FetchBatchRequest) GetLeaseDuration() int32 {
 func (x *FetchBatchRequest) GetCount() int32 {
 	if x != nil {
 		return x.Count
+	}
+	return 0
+}
+
+func (x *FetchBatchRequest) GetFreeSlots() uint32 {
+	if x != nil && x.FreeSlots != nil {
+		return *x.FreeSlots
 	}
 	return 0
 }
@@ -1842,14 +2018,17 @@ type FetchBatchJob struct {
 	// See FetchResponse.releases.
 	Releases uint32 `protobuf:"varint,121,opt,name=releases,proto3" json:"releases,omitempty"`
 	// See EnqueueRequest.traceparent. Empty: none.
-	Traceparent   string `protobuf:"bytes,128,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	Traceparent string `protobuf:"bytes,128,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	// True: the job must not wait in the worker, because its queue is throttled. Start it before all other jobs, or
+	// release it if no slot is free.
+	StartNow      bool `protobuf:"varint,136,opt,name=start_now,json=startNow,proto3" json:"start_now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchBatchJob) Reset() {
 	*x = FetchBatchJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +2040,7 @@ func (x *FetchBatchJob) String() string {
 func (*FetchBatchJob) ProtoMessage() {}
 
 func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +2053,7 @@ func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchJob.ProtoReflect.Descriptor instead.
 func (*FetchBatchJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FetchBatchJob) GetJobId() string {
@@ -1968,6 +2147,13 @@ func (x *FetchBatchJob) GetTraceparent() string {
 	return ""
 }
 
+func (x *FetchBatchJob) GetStartNow() bool {
+	if x != nil {
+		return x.StartNow
+	}
+	return false
+}
+
 // Leased jobs.
 type FetchBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1979,7 +2165,7 @@ type FetchBatchResponse struct {
 
 func (x *FetchBatchResponse) Reset() {
 	*x = FetchBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2177,7 @@ func (x *FetchBatchResponse) String() string {
 func (*FetchBatchResponse) ProtoMessage() {}
 
 func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2190,7 @@ func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchResponse.ProtoReflect.Descriptor instead.
 func (*FetchBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FetchBatchResponse) GetJobs() []*FetchBatchJob {
@@ -2039,7 +2225,7 @@ type UsageReport struct {
 
 func (x *UsageReport) Reset() {
 	*x = UsageReport{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2237,7 @@ func (x *UsageReport) String() string {
 func (*UsageReport) ProtoMessage() {}
 
 func (x *UsageReport) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2250,7 @@ func (x *UsageReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReport.ProtoReflect.Descriptor instead.
 func (*UsageReport) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UsageReport) GetInputTokens() int64 {
@@ -2163,7 +2349,7 @@ type AckRequest struct {
 
 func (x *AckRequest) Reset() {
 	*x = AckRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2361,7 @@ func (x *AckRequest) String() string {
 func (*AckRequest) ProtoMessage() {}
 
 func (x *AckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2374,7 @@ func (x *AckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckRequest.ProtoReflect.Descriptor instead.
 func (*AckRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AckRequest) GetJobId() string {
@@ -2316,7 +2502,7 @@ type JobArtifact struct {
 
 func (x *JobArtifact) Reset() {
 	*x = JobArtifact{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2328,7 +2514,7 @@ func (x *JobArtifact) String() string {
 func (*JobArtifact) ProtoMessage() {}
 
 func (x *JobArtifact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2341,7 +2527,7 @@ func (x *JobArtifact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobArtifact.ProtoReflect.Descriptor instead.
 func (*JobArtifact) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobArtifact) GetName() string {
@@ -2373,7 +2559,7 @@ type AckResponse struct {
 
 func (x *AckResponse) Reset() {
 	*x = AckResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +2571,7 @@ func (x *AckResponse) String() string {
 func (*AckResponse) ProtoMessage() {}
 
 func (x *AckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +2584,7 @@ func (x *AckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckResponse.ProtoReflect.Descriptor instead.
 func (*AckResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AckResponse) GetState() string {
@@ -2444,14 +2630,16 @@ type AckBatchItem struct {
 	// See AckRequest.hold_reason.
 	HoldReason string `protobuf:"bytes,122,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// See AckRequest.step_status.
-	StepStatus    string `protobuf:"bytes,130,opt,name=step_status,json=stepStatus,proto3" json:"step_status,omitempty"`
+	StepStatus string `protobuf:"bytes,130,opt,name=step_status,json=stepStatus,proto3" json:"step_status,omitempty"`
+	// See AckRequest.artifacts.
+	Artifacts     []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AckBatchItem) Reset() {
 	*x = AckBatchItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2463,7 +2651,7 @@ func (x *AckBatchItem) String() string {
 func (*AckBatchItem) ProtoMessage() {}
 
 func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2476,7 +2664,7 @@ func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchItem.ProtoReflect.Descriptor instead.
 func (*AckBatchItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AckBatchItem) GetJobId() string {
@@ -2549,6 +2737,13 @@ func (x *AckBatchItem) GetStepStatus() string {
 	return ""
 }
 
+func (x *AckBatchItem) GetArtifacts() []*JobArtifact {
+	if x != nil {
+		return x.Artifacts
+	}
+	return nil
+}
+
 // Acks of many jobs.
 type AckBatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2565,7 +2760,7 @@ type AckBatchRequest struct {
 
 func (x *AckBatchRequest) Reset() {
 	*x = AckBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2772,7 @@ func (x *AckBatchRequest) String() string {
 func (*AckBatchRequest) ProtoMessage() {}
 
 func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2785,7 @@ func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchRequest.ProtoReflect.Descriptor instead.
 func (*AckBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AckBatchRequest) GetItems() []*AckBatchItem {
@@ -2627,7 +2822,7 @@ type AckBatchResponse struct {
 
 func (x *AckBatchResponse) Reset() {
 	*x = AckBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2834,7 @@ func (x *AckBatchResponse) String() string {
 func (*AckBatchResponse) ProtoMessage() {}
 
 func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2847,7 @@ func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchResponse.ProtoReflect.Descriptor instead.
 func (*AckBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AckBatchResponse) GetAcked() int32 {
@@ -2691,6 +2886,9 @@ type LifecycleStreamRequest struct {
 	// How long to wait for a job if the frame did nothing else, in milliseconds, at most 60,000. The wait ends with the
 	// first job. 0: the value of `--idle-fetch-sleep`.
 	WaitMs uint32 `protobuf:"varint,100,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	// See FetchBatchRequest.free_slots. A frame that has this field as well as acks is answered without delay, even if
+	// nothing was acknowledged or fetched.
+	FreeSlots *uint32 `protobuf:"varint,101,opt,name=free_slots,json=freeSlots,proto3,oneof" json:"free_slots,omitempty"`
 	// Idempotency key of the frame, up to 128 bytes, remembered for an hour. The same frame can be sent again, also on
 	// another stream: it takes effect once and gets the first response, with those of its leases that still
 	// exist. `request_id` is part of the content: send it unchanged. Empty: none.
@@ -2701,7 +2899,7 @@ type LifecycleStreamRequest struct {
 
 func (x *LifecycleStreamRequest) Reset() {
 	*x = LifecycleStreamRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +2911,7 @@ func (x *LifecycleStreamRequest) String() string {
 func (*LifecycleStreamRequest) ProtoMessage() {}
 
 func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2726,7 +2924,7 @@ func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamRequest.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LifecycleStreamRequest) GetRequestId() uint64 {
@@ -2788,6 +2986,13 @@ func (x *LifecycleStreamRequest) GetEnqueues() []*LifecycleEnqueueItem {
 func (x *LifecycleStreamRequest) GetWaitMs() uint32 {
 	if x != nil {
 		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *LifecycleStreamRequest) GetFreeSlots() uint32 {
+	if x != nil && x.FreeSlots != nil {
+		return *x.FreeSlots
 	}
 	return 0
 }
@@ -2876,7 +3081,7 @@ type LifecycleEnqueueItem struct {
 
 func (x *LifecycleEnqueueItem) Reset() {
 	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +3093,7 @@ func (x *LifecycleEnqueueItem) String() string {
 func (*LifecycleEnqueueItem) ProtoMessage() {}
 
 func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +3106,7 @@ func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
 func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LifecycleEnqueueItem) GetQueue() string {
@@ -3162,13 +3367,25 @@ type LifecycleStreamResponse struct {
 	Outcomes []AckOutcome `protobuf:"varint,101,rep,packed,name=outcomes,proto3,enum=corvo.v1.AckOutcome" json:"outcomes,omitempty"`
 	// One outcome per enqueue.
 	EnqueueOutcomes []EnqueueOutcome `protobuf:"varint,102,rep,packed,name=enqueue_outcomes,json=enqueueOutcomes,proto3,enum=corvo.v1.EnqueueOutcome" json:"enqueue_outcomes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// One error for each enqueue whose outcome is `REFUSED`, in the order of the items. It is the error that Enqueue would
+	// have returned for that job.
+	EnqueueErrors []*FrameError `protobuf:"bytes,103,rep,name=enqueue_errors,json=enqueueErrors,proto3" json:"enqueue_errors,omitempty"`
+	// One error for each ack whose outcome is `REFUSED`, in the order of the items.
+	AckErrors []*FrameError `protobuf:"bytes,104,rep,name=ack_errors,json=ackErrors,proto3" json:"ack_errors,omitempty"`
+	// Why the fetch was rejected. Absent: it was executed, or the frame has none.
+	FetchError *FrameError `protobuf:"bytes,105,opt,name=fetch_error,json=fetchError,proto3" json:"fetch_error,omitempty"`
+	// Why nothing of the frame was executed, for example because the server is overloaded. No item has an outcome then.
+	// Absent: the frame was executed.
+	FrameError *FrameError `protobuf:"bytes,106,opt,name=frame_error,json=frameError,proto3" json:"frame_error,omitempty"`
+	// Log index at which the enqueues were executed. 0: the frame added no job.
+	LogIndex      uint64 `protobuf:"varint,107,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3397,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3410,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -3252,6 +3469,123 @@ func (x *LifecycleStreamResponse) GetEnqueueOutcomes() []EnqueueOutcome {
 	return nil
 }
 
+func (x *LifecycleStreamResponse) GetEnqueueErrors() []*FrameError {
+	if x != nil {
+		return x.EnqueueErrors
+	}
+	return nil
+}
+
+func (x *LifecycleStreamResponse) GetAckErrors() []*FrameError {
+	if x != nil {
+		return x.AckErrors
+	}
+	return nil
+}
+
+func (x *LifecycleStreamResponse) GetFetchError() *FrameError {
+	if x != nil {
+		return x.FetchError
+	}
+	return nil
+}
+
+func (x *LifecycleStreamResponse) GetFrameError() *FrameError {
+	if x != nil {
+		return x.FrameError
+	}
+	return nil
+}
+
+func (x *LifecycleStreamResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// An error in the response to a frame. It has the same parts as the error of a unary call.
+type FrameError struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The Connect code, for example `invalid_argument` or `resource_exhausted`.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// The message for people.
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// See ErrorDetail.reason.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// See ErrorDetail.field. It is relative to the item, for example `queue`.
+	Field string `protobuf:"bytes,4,opt,name=field,proto3" json:"field,omitempty"`
+	// See ErrorDetail.retry_after_ms.
+	RetryAfterMs  uint32 `protobuf:"varint,5,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FrameError) Reset() {
+	*x = FrameError{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FrameError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FrameError) ProtoMessage() {}
+
+func (x *FrameError) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FrameError.ProtoReflect.Descriptor instead.
+func (*FrameError) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *FrameError) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *FrameError) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *FrameError) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FrameError) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *FrameError) GetRetryAfterMs() uint32 {
+	if x != nil {
+		return x.RetryAfterMs
+	}
+	return 0
+}
+
 // Reports a failed attempt.
 type FailRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3283,7 +3617,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3629,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3642,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -3396,7 +3730,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3408,7 +3742,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3421,7 +3755,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -3485,7 +3819,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3831,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3844,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StepRequest) GetJobId() string {
@@ -3633,7 +3967,7 @@ type StepResponse struct {
 
 func (x *StepResponse) Reset() {
 	*x = StepResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3645,7 +3979,7 @@ func (x *StepResponse) String() string {
 func (*StepResponse) ProtoMessage() {}
 
 func (x *StepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3658,7 +3992,7 @@ func (x *StepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResponse.ProtoReflect.Descriptor instead.
 func (*StepResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StepResponse) GetState() string {
@@ -3731,14 +4065,17 @@ type ReleaseRequest struct {
 	Reason string `protobuf:"bytes,122,opt,name=reason,proto3" json:"reason,omitempty"`
 	// True: the attempt counts, and the job goes to the end of its priority, so that others are tried first. Default:
 	// false.
-	CountAttempt  bool `protobuf:"varint,123,opt,name=count_attempt,json=countAttempt,proto3" json:"count_attempt,omitempty"`
+	CountAttempt bool `protobuf:"varint,123,opt,name=count_attempt,json=countAttempt,proto3" json:"count_attempt,omitempty"`
+	// True: the worker fetched the job ahead and never started it, so the job's count of `releases` does not rise.
+	// Default: false.
+	Unstarted     bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3750,7 +4087,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3763,7 +4100,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -3843,6 +4180,13 @@ func (x *ReleaseRequest) GetCountAttempt() bool {
 	return false
 }
 
+func (x *ReleaseRequest) GetUnstarted() bool {
+	if x != nil {
+		return x.Unstarted
+	}
+	return false
+}
+
 // Result of Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3854,7 +4198,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +4210,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +4223,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -3914,7 +4258,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4270,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4283,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -4029,7 +4373,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4041,7 +4385,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4054,7 +4398,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -4138,7 +4482,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4494,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4507,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -4206,7 +4550,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4562,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4575,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -4279,7 +4623,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4291,7 +4635,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4304,7 +4648,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -4347,7 +4691,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4703,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4716,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -4448,7 +4792,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4804,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4817,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -4562,7 +4906,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4918,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4931,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 // Versions and limits of the server.
@@ -4608,7 +4952,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4620,7 +4964,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4633,7 +4977,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -4681,7 +5025,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4693,7 +5037,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4706,7 +5050,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -4755,10 +5099,27 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"on_failure\x18\x02 \x01(\v2\x13.corvo.v1.ChainStepR\tonFailure\x12,\n" +
 	"\aon_exit\x18\x03 \x01(\v2\x13.corvo.v1.ChainStepR\x06onExit\x12\x18\n" +
 	"\x03raw\x18\n" +
-	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"c\n" +
+	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x01\n" +
 	"\tChainStep\x12!\n" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x12+\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xf2\r\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12.\n" +
+	"\aoptions\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\aoptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe5\x05\n" +
+	"\n" +
+	"JobOptions\x12+\n" +
+	"\x05agent\x18\x03 \x01(\v2\x15.corvo.v1.AgentConfigR\x05agent\x12G\n" +
+	"\bpriority\x18d \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12B\n" +
+	"\vmax_retries\x18g \x01(\x05B\x1c\x8a\xb5\x18\x18y\x00\x00\x00\x00\x80\x84.A\xaa\x02\fmax_attemptsH\x00R\n" +
+	"maxRetries\x88\x01\x01\x12d\n" +
+	"\rretry_backoff\x18h \x01(\tB?\x8a\xb5\x18;`@\xb2\x026exponential linear fixed none full_jitter equal_jitterR\fretryBackoff\x121\n" +
+	"\x10retry_base_delay\x18i \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\x0eretryBaseDelay\x12/\n" +
+	"\x0fretry_max_delay\x18j \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\rretryMaxDelay\x12*\n" +
+	"\fexpire_after\x18l \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x01R\vexpireAfter\x12#\n" +
+	"\ttags_json\x18m \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btagsJson\x129\n" +
+	"\x0fexpire_after_ms\x18q \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\rexpireAfterMs\x12@\n" +
+	"\x13retry_base_delay_ms\x18r \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x10retryBaseDelayMs\x12>\n" +
+	"\x12retry_max_delay_ms\x18s \x01(\x03B\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00 ^s\x1dBR\x0fretryMaxDelayMs\x125\n" +
+	"\bdelay_ms\x18z \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMsB\x0e\n" +
+	"\f_max_retries\"\xf2\r\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -4823,10 +5184,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05batch\x18d \x01(\v2\x17.corvo.v1.BatchCallbackR\x05batch\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x87\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xc8\x01\n" +
 	"\rBatchCallback\x120\n" +
 	"\x0ecallback_queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xff\x01R\rcallbackQueue\x12<\n" +
-	"\x15callback_payload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\x13callbackPayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xe8\x01\n" +
+	"\x15callback_payload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\x13callbackPayloadJson\x12?\n" +
+	"\x10callback_options\x18d \x01(\v2\x14.corvo.v1.JobOptionsR\x0fcallbackOptions:\x06\x9a\xb5\x18\x02\b\x01\"\xe8\x01\n" +
 	"\x14EnqueueBatchResponse\x12\x1f\n" +
 	"\ajob_ids\x18\x01 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06jobIds\x12)\n" +
 	"\x04jobs\x18g \x03(\v2\x15.corvo.v1.EnqueuedJobR\x04jobs\x12\x19\n" +
@@ -4880,16 +5242,19 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12#\n" +
 	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12\x1a\n" +
 	"\breleases\x18y \x01(\rR\breleases\x12!\n" +
-	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x02\n" +
+	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
 	"\x11FetchBatchRequest\x12(\n" +
 	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
 	"\bhostname\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\t`\xff\x01R\bhostname\x12@\n" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12\x14\n" +
-	"\x05count\x18\x05 \x01(\x05R\x05count\x12&\n" +
+	"\x05count\x18\x05 \x01(\x05R\x05count\x12\"\n" +
+	"\n" +
+	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xfa\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\v_free_slots\"\x98\x04\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -4904,7 +5269,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12#\n" +
 	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12\x1a\n" +
 	"\breleases\x18y \x01(\rR\breleases\x12!\n" +
-	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent\x12\x1c\n" +
+	"\tstart_now\x18\x88\x01 \x01(\bR\bstartNow:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -4947,7 +5313,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05state\x18x \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x05state\x12'\n" +
 	"\vhold_reason\x18y \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"holdReason\x12$\n" +
-	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xa0\x03\n" +
+	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xde\x03\n" +
 	"\fAckBatchItem\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12'\n" +
 	"\vresult_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
@@ -4961,7 +5327,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vhold_reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\n" +
 	"holdReason\x12 \n" +
 	"\vstep_status\x18\x82\x01 \x01(\tR\n" +
-	"stepStatus:\x06\x9a\xb5\x18\x02\b\x01\"\xa6\x01\n" +
+	"stepStatus\x12<\n" +
+	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\x06\x8a\xb5\x18\x02hdR\tartifacts:\x06\x9a\xb5\x18\x02\b\x01\"\xa6\x01\n" +
 	"\x0fAckBatchRequest\x12=\n" +
 	"\x05items\x18\x01 \x03(\v2\x16.corvo.v1.AckBatchItemB\x0f\x8a\xb5\x18\v\x12\x04acksX\x01h\x80\x04R\x05items\x12&\n" +
 	"\n" +
@@ -4969,7 +5336,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x98\x03\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xcb\x03\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -4982,7 +5349,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04acks\x18\a \x03(\v2\x16.corvo.v1.AckBatchItemR\x04acks\x12:\n" +
 	"\benqueues\x18\b \x03(\v2\x1e.corvo.v1.LifecycleEnqueueItemR\benqueues\x12!\n" +
 	"\await_ms\x18d \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06waitMs\x12\"\n" +
-	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01\"\xcd\v\n" +
+	"\n" +
+	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12\"\n" +
+	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\v_free_slots\"\xcd\v\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -5027,7 +5397,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\xdb\x02\n" +
+	"\v_chain_step\"\xe0\x04\n" +
 	"\x17LifecycleStreamResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12+\n" +
@@ -5038,7 +5408,22 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vleader_addr\x18\x06 \x01(\tR\n" +
 	"leaderAddr\x120\n" +
 	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeR\boutcomes\x12C\n" +
-	"\x10enqueue_outcomes\x18f \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeR\x0fenqueueOutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x8e\x03\n" +
+	"\x10enqueue_outcomes\x18f \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeR\x0fenqueueOutcomes\x12;\n" +
+	"\x0eenqueue_errors\x18g \x03(\v2\x14.corvo.v1.FrameErrorR\renqueueErrors\x123\n" +
+	"\n" +
+	"ack_errors\x18h \x03(\v2\x14.corvo.v1.FrameErrorR\tackErrors\x125\n" +
+	"\vfetch_error\x18i \x01(\v2\x14.corvo.v1.FrameErrorR\n" +
+	"fetchError\x125\n" +
+	"\vframe_error\x18j \x01(\v2\x14.corvo.v1.FrameErrorR\n" +
+	"frameError\x12#\n" +
+	"\tlog_index\x18k \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x96\x01\n" +
+	"\n" +
+	"FrameError\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05field\x18\x04 \x01(\tR\x05field\x12$\n" +
+	"\x0eretry_after_ms\x18\x05 \x01(\rR\fretryAfterMs:\x06\x9a\xb5\x18\x02\b\x01\"\x8e\x03\n" +
 	"\vFailRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
 	"\x05error\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x05error\x12%\n" +
@@ -5082,7 +5467,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xc1\x03\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x12/\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x0echeckpointJson\x12\x14\n" +
@@ -5095,7 +5480,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\bdelay_ms\x18x \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x12\x16\n" +
 	"\x06cancel\x18y \x01(\bR\x06cancel\x12\x1f\n" +
 	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
-	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt:\x06\x9a\xb5\x18\x02\b\x01\"9\n" +
+	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt\x12\x1c\n" +
+	"\tunstarted\x18| \x01(\bR\tunstarted:\x06\x9a\xb5\x18\x02\b\x01\"9\n" +
 	"\x0fReleaseResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
 	"\x12HeartbeatJobUpdate\x12-\n" +
@@ -5186,7 +5572,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x13ACK_OUTCOME_REFUSED\x10\x05\x12\x19\n" +
 	"\x15ACK_OUTCOME_CONTINUED\x10\x06\x12\x14\n" +
 	"\x10ACK_OUTCOME_HELD\x10\a\x12\x1f\n" +
-	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xe6\x0f\n" +
+	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xe8\x0f\n" +
 	"\rWorkerService\x12\x9f\x01\n" +
 	"\aEnqueue\x12\x18.corvo.v1.EnqueueRequest\x1a\x19.corvo.v1.EnqueueResponse\"_\x92\xb5\x18)\b\xc9\x01\x12\x0funique_existing\x18\xc8\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
 	"\aenqueue\x12\x05write\x18\x05 \x02\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/enqueue\x12\xa6\x01\n" +
@@ -5214,9 +5600,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tHeartbeat\x12\x1a.corvo.v1.HeartbeatRequest\x1a\x1b.corvo.v1.HeartbeatResponse\"L\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x16\n" +
 	"\theartbeat\x12\x05write\x18\x05 \x03\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/api/v1/heartbeat\x12t\n" +
 	"\x0fStreamLifecycle\x12 .corvo.v1.LifecycleStreamRequest\x1a!.corvo.v1.LifecycleStreamResponse\"\x18\xa2\xb5\x18\x14\n" +
-	"\x05fetch\x12\x05write\x18\x05 \x020\x01(\x010\x01\x12[\n" +
-	"\tSubscribe\x12\x1a.corvo.v1.SubscribeRequest\x1a\x18.corvo.v1.SubscribeEvent\"\x16\xa2\xb5\x18\x12\n" +
-	"\x06events\x12\x04read\x18\x03 \x040\x01\x12}\n" +
+	"\x05fetch\x12\x05write\x18\x05 \x020\x01(\x010\x01\x12]\n" +
+	"\tSubscribe\x12\x1a.corvo.v1.SubscribeRequest\x1a\x18.corvo.v1.SubscribeEvent\"\x18\xa2\xb5\x18\x14\n" +
+	"\x06events\x12\x04read\x18\x03 \x04@\x010\x01\x12}\n" +
 	"\rGetServerInfo\x12\x1e.corvo.v1.GetServerInfoRequest\x1a\x1f.corvo.v1.GetServerInfoResponse\"+\xa2\xb5\x18\x10\n" +
 	"\x04info\x12\x04read\x18\x01 \x01\x82\xd3\xe4\x93\x02\x0e\x12\f/api/v1/info\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
@@ -5233,7 +5619,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -5241,126 +5627,136 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*AgentState)(nil),              // 3: corvo.v1.AgentState
 	(*Chain)(nil),                   // 4: corvo.v1.Chain
 	(*ChainStep)(nil),               // 5: corvo.v1.ChainStep
-	(*EnqueueRequest)(nil),          // 6: corvo.v1.EnqueueRequest
-	(*JobEnding)(nil),               // 7: corvo.v1.JobEnding
-	(*EnqueueResponse)(nil),         // 8: corvo.v1.EnqueueResponse
-	(*EnqueueBatchRequest)(nil),     // 9: corvo.v1.EnqueueBatchRequest
-	(*BatchCallback)(nil),           // 10: corvo.v1.BatchCallback
-	(*EnqueueBatchResponse)(nil),    // 11: corvo.v1.EnqueueBatchResponse
-	(*EnqueuedJob)(nil),             // 12: corvo.v1.EnqueuedJob
-	(*EnqueueWebhookRequest)(nil),   // 13: corvo.v1.EnqueueWebhookRequest
-	(*EnqueueWebhookResponse)(nil),  // 14: corvo.v1.EnqueueWebhookResponse
-	(*FetchRequest)(nil),            // 15: corvo.v1.FetchRequest
-	(*FetchResponse)(nil),           // 16: corvo.v1.FetchResponse
-	(*FetchBatchRequest)(nil),       // 17: corvo.v1.FetchBatchRequest
-	(*FetchBatchJob)(nil),           // 18: corvo.v1.FetchBatchJob
-	(*FetchBatchResponse)(nil),      // 19: corvo.v1.FetchBatchResponse
-	(*UsageReport)(nil),             // 20: corvo.v1.UsageReport
-	(*AckRequest)(nil),              // 21: corvo.v1.AckRequest
-	(*JobArtifact)(nil),             // 22: corvo.v1.JobArtifact
-	(*AckResponse)(nil),             // 23: corvo.v1.AckResponse
-	(*AckBatchItem)(nil),            // 24: corvo.v1.AckBatchItem
-	(*AckBatchRequest)(nil),         // 25: corvo.v1.AckBatchRequest
-	(*AckBatchResponse)(nil),        // 26: corvo.v1.AckBatchResponse
-	(*LifecycleStreamRequest)(nil),  // 27: corvo.v1.LifecycleStreamRequest
-	(*LifecycleEnqueueItem)(nil),    // 28: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 29: corvo.v1.LifecycleStreamResponse
-	(*FailRequest)(nil),             // 30: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 31: corvo.v1.FailResponse
-	(*StepRequest)(nil),             // 32: corvo.v1.StepRequest
-	(*StepResponse)(nil),            // 33: corvo.v1.StepResponse
-	(*ReleaseRequest)(nil),          // 34: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 35: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 36: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 37: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 38: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 39: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 40: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 41: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 42: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 43: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 44: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 45: corvo.v1.ErrorDetail
-	nil,                             // 46: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 47: corvo.v1.HeartbeatResponse.JobsEntry
-	(*timestamppb.Timestamp)(nil),   // 48: google.protobuf.Timestamp
+	(*JobOptions)(nil),              // 6: corvo.v1.JobOptions
+	(*EnqueueRequest)(nil),          // 7: corvo.v1.EnqueueRequest
+	(*JobEnding)(nil),               // 8: corvo.v1.JobEnding
+	(*EnqueueResponse)(nil),         // 9: corvo.v1.EnqueueResponse
+	(*EnqueueBatchRequest)(nil),     // 10: corvo.v1.EnqueueBatchRequest
+	(*BatchCallback)(nil),           // 11: corvo.v1.BatchCallback
+	(*EnqueueBatchResponse)(nil),    // 12: corvo.v1.EnqueueBatchResponse
+	(*EnqueuedJob)(nil),             // 13: corvo.v1.EnqueuedJob
+	(*EnqueueWebhookRequest)(nil),   // 14: corvo.v1.EnqueueWebhookRequest
+	(*EnqueueWebhookResponse)(nil),  // 15: corvo.v1.EnqueueWebhookResponse
+	(*FetchRequest)(nil),            // 16: corvo.v1.FetchRequest
+	(*FetchResponse)(nil),           // 17: corvo.v1.FetchResponse
+	(*FetchBatchRequest)(nil),       // 18: corvo.v1.FetchBatchRequest
+	(*FetchBatchJob)(nil),           // 19: corvo.v1.FetchBatchJob
+	(*FetchBatchResponse)(nil),      // 20: corvo.v1.FetchBatchResponse
+	(*UsageReport)(nil),             // 21: corvo.v1.UsageReport
+	(*AckRequest)(nil),              // 22: corvo.v1.AckRequest
+	(*JobArtifact)(nil),             // 23: corvo.v1.JobArtifact
+	(*AckResponse)(nil),             // 24: corvo.v1.AckResponse
+	(*AckBatchItem)(nil),            // 25: corvo.v1.AckBatchItem
+	(*AckBatchRequest)(nil),         // 26: corvo.v1.AckBatchRequest
+	(*AckBatchResponse)(nil),        // 27: corvo.v1.AckBatchResponse
+	(*LifecycleStreamRequest)(nil),  // 28: corvo.v1.LifecycleStreamRequest
+	(*LifecycleEnqueueItem)(nil),    // 29: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 30: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 31: corvo.v1.FrameError
+	(*FailRequest)(nil),             // 32: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 33: corvo.v1.FailResponse
+	(*StepRequest)(nil),             // 34: corvo.v1.StepRequest
+	(*StepResponse)(nil),            // 35: corvo.v1.StepResponse
+	(*ReleaseRequest)(nil),          // 36: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 37: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 38: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 39: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 40: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 41: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 42: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 43: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 44: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 45: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 46: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 47: corvo.v1.ErrorDetail
+	nil,                             // 48: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 49: corvo.v1.HeartbeatResponse.JobsEntry
+	(*timestamppb.Timestamp)(nil),   // 50: google.protobuf.Timestamp
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
 	5,  // 1: corvo.v1.Chain.on_failure:type_name -> corvo.v1.ChainStep
 	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
-	2,  // 3: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	48, // 4: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	4,  // 5: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	7,  // 6: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
-	12, // 7: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	6,  // 8: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	10, // 9: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	12, // 10: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
-	0,  // 11: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	48, // 12: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	3,  // 13: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	3,  // 14: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	18, // 15: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	20, // 16: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	22, // 17: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	20, // 18: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	24, // 19: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 20: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	24, // 21: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	28, // 22: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	2,  // 23: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	48, // 24: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	4,  // 25: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	7,  // 26: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
-	18, // 27: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 28: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 29: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	48, // 30: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	20, // 31: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
-	6,  // 32: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	0,  // 33: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	20, // 34: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	46, // 35: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	37, // 36: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	48, // 37: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	47, // 38: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	48, // 39: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	36, // 40: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	39, // 41: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	6,  // 42: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	9,  // 43: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	13, // 44: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	15, // 45: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	17, // 46: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	21, // 47: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	25, // 48: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	30, // 49: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	32, // 50: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
-	34, // 51: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	38, // 52: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	27, // 53: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	41, // 54: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	43, // 55: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	8,  // 56: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	11, // 57: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	14, // 58: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	16, // 59: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	19, // 60: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	23, // 61: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	26, // 62: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	31, // 63: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	33, // 64: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
-	35, // 65: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	40, // 66: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	29, // 67: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	42, // 68: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	44, // 69: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	56, // [56:70] is the sub-list for method output_type
-	42, // [42:56] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	6,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
+	2,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
+	2,  // 5: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
+	50, // 6: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	4,  // 7: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
+	8,  // 8: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
+	13, // 9: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	7,  // 10: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	11, // 11: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	6,  // 12: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
+	13, // 13: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	0,  // 14: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	50, // 15: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	3,  // 16: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	3,  // 17: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	19, // 18: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	21, // 19: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	23, // 20: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	21, // 21: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	23, // 22: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	25, // 23: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 24: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	25, // 25: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	29, // 26: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	2,  // 27: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	50, // 28: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	4,  // 29: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	8,  // 30: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
+	19, // 31: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 32: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 33: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	31, // 34: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	31, // 35: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	31, // 36: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	31, // 37: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	50, // 38: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	21, // 39: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
+	7,  // 40: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	0,  // 41: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	21, // 42: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	48, // 43: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	39, // 44: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	50, // 45: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	49, // 46: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	50, // 47: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	38, // 48: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	41, // 49: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	7,  // 50: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	10, // 51: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	14, // 52: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	16, // 53: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	18, // 54: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	22, // 55: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	26, // 56: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	32, // 57: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	34, // 58: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
+	36, // 59: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	40, // 60: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	28, // 61: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	43, // 62: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	45, // 63: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	9,  // 64: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	12, // 65: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	15, // 66: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	17, // 67: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	20, // 68: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	24, // 69: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	27, // 70: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	33, // 71: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	35, // 72: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
+	37, // 73: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	42, // 74: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	30, // 75: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	44, // 76: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	46, // 77: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	64, // [64:78] is the sub-list for method output_type
+	50, // [50:64] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -5369,16 +5765,19 @@ func file_corvo_v1_worker_proto_init() {
 		return
 	}
 	file_corvo_v1_worker_proto_msgTypes[4].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[11].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[5].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[12].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[16].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[26].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[27].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[30].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3,6 +3,7 @@ import datetime
 from corvo.options.v1 import options_pb2 as _options_pb2
 from corvo.v1 import job_pb2 as _job_pb2
 from corvo.v1 import search_pb2 as _search_pb2
+from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
@@ -17,15 +18,17 @@ class CreateBatchRequest(_message.Message):
     __slots__ = ()
     CALLBACK_QUEUE_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
+    CALLBACK_OPTIONS_FIELD_NUMBER: _ClassVar[int]
     OPEN_MAX_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     callback_queue: str
     callback_payload_json: str
+    callback_options: _worker_pb2.JobOptions
     open_max: int
     request_id: str
     validate_only: bool
-    def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., open_max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., callback_options: _Optional[_Union[_worker_pb2.JobOptions, _Mapping]] = ..., open_max: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CreateBatchResponse(_message.Message):
     __slots__ = ()

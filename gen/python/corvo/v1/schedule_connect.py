@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .schedule_pb2 import DeleteScheduleRequest, DeleteScheduleResponse, GetScheduleRequest, GetScheduleResponse, ListSchedulesRequest, ListSchedulesResponse, NextRunsRequest, NextRunsResponse, PauseScheduleRequest, PauseScheduleResponse, PutScheduleRequest, PutScheduleResponse, ResumeScheduleRequest, ResumeScheduleResponse, RunScheduleRequest, RunScheduleResponse
+from .schedule_pb2 import DeclareSchedulesRequest, DeclareSchedulesResponse, DeleteScheduleRequest, DeleteScheduleResponse, DeleteScheduleSetRequest, DeleteScheduleSetResponse, GetScheduleRequest, GetScheduleResponse, ListSchedulesRequest, ListSchedulesResponse, NextRunsRequest, NextRunsResponse, PauseScheduleRequest, PauseScheduleResponse, PutScheduleRequest, PutScheduleResponse, ResumeScheduleRequest, ResumeScheduleResponse, RunScheduleRequest, RunScheduleResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -50,6 +50,24 @@ class ScheduleService(Protocol):
         Creates or replaces a schedule. The same content again changes nothing. A change of the job or of a policy keeps the
         timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
         call, and slots that wait for their jitter or for the previous job are skipped.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def declare_schedules(self, request: DeclareSchedulesRequest, ctx: RequestContext[DeclareSchedulesRequest, DeclareSchedulesResponse], /) -> DeclareSchedulesResponse:
+        """
+        Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+        set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+
+        Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+        first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+        for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def delete_schedule_set(self, request: DeleteScheduleSetRequest, ctx: RequestContext[DeleteScheduleSetRequest, DeleteScheduleSetResponse], /) -> DeleteScheduleSetResponse:
+        """
+        Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+        worker that still declares the set creates it again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -120,6 +138,28 @@ class ScheduleServiceASGIApplication(ConnectASGIApplication[ScheduleService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.put_schedule,
+                ),
+                "/corvo.v1.ScheduleService/DeclareSchedules": Endpoint.unary(
+                    method=MethodInfo(
+                        name="DeclareSchedules",
+                        service_name="corvo.v1.ScheduleService",
+                        input=DeclareSchedulesRequest,
+                        output=DeclareSchedulesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.declare_schedules,
+                ),
+                "/corvo.v1.ScheduleService/DeleteScheduleSet": Endpoint.unary(
+                    method=MethodInfo(
+                        name="DeleteScheduleSet",
+                        service_name="corvo.v1.ScheduleService",
+                        input=DeleteScheduleSetRequest,
+                        output=DeleteScheduleSetResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.delete_schedule_set,
                 ),
                 "/corvo.v1.ScheduleService/ListSchedules": Endpoint.unary(
                     method=MethodInfo(
@@ -262,6 +302,58 @@ class ScheduleServiceClient(ConnectClient):
                 service_name="corvo.v1.ScheduleService",
                 input=PutScheduleRequest,
                 output=PutScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def declare_schedules(
+        self,
+        request: DeclareSchedulesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeclareSchedulesResponse:
+        """
+        Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+        set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+
+        Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+        first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+        for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeclareSchedules",
+                service_name="corvo.v1.ScheduleService",
+                input=DeclareSchedulesRequest,
+                output=DeclareSchedulesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def delete_schedule_set(
+        self,
+        request: DeleteScheduleSetRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeleteScheduleSetResponse:
+        """
+        Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+        worker that still declares the set creates it again.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeleteScheduleSet",
+                service_name="corvo.v1.ScheduleService",
+                input=DeleteScheduleSetRequest,
+                output=DeleteScheduleSetResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -453,6 +545,24 @@ class ScheduleServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def declare_schedules(self, request: DeclareSchedulesRequest, ctx: RequestContext[DeclareSchedulesRequest, DeclareSchedulesResponse], /) -> DeclareSchedulesResponse:
+        """
+        Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+        set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+
+        Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+        first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+        for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def delete_schedule_set(self, request: DeleteScheduleSetRequest, ctx: RequestContext[DeleteScheduleSetRequest, DeleteScheduleSetResponse], /) -> DeleteScheduleSetResponse:
+        """
+        Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+        worker that still declares the set creates it again.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def list_schedules(self, request: ListSchedulesRequest, ctx: RequestContext[ListSchedulesRequest, ListSchedulesResponse], /) -> ListSchedulesResponse:
         """
         Returns the schedules in the order of their creation.
@@ -518,6 +628,28 @@ class ScheduleServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.put_schedule,
+                ),
+                "/corvo.v1.ScheduleService/DeclareSchedules": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="DeclareSchedules",
+                        service_name="corvo.v1.ScheduleService",
+                        input=DeclareSchedulesRequest,
+                        output=DeclareSchedulesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.declare_schedules,
+                ),
+                "/corvo.v1.ScheduleService/DeleteScheduleSet": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="DeleteScheduleSet",
+                        service_name="corvo.v1.ScheduleService",
+                        input=DeleteScheduleSetRequest,
+                        output=DeleteScheduleSetResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.delete_schedule_set,
                 ),
                 "/corvo.v1.ScheduleService/ListSchedules": EndpointSync.unary(
                     method=MethodInfo(
@@ -660,6 +792,58 @@ class ScheduleServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.ScheduleService",
                 input=PutScheduleRequest,
                 output=PutScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def declare_schedules(
+        self,
+        request: DeclareSchedulesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeclareSchedulesResponse:
+        """
+        Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+        set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+
+        Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+        first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+        for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeclareSchedules",
+                service_name="corvo.v1.ScheduleService",
+                input=DeclareSchedulesRequest,
+                output=DeclareSchedulesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def delete_schedule_set(
+        self,
+        request: DeleteScheduleSetRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DeleteScheduleSetResponse:
+        """
+        Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+        worker that still declares the set creates it again.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="DeleteScheduleSet",
+                service_name="corvo.v1.ScheduleService",
+                input=DeleteScheduleSetRequest,
+                output=DeleteScheduleSetResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -44,6 +44,16 @@ class ScheduleServiceStub:
                 request_serializer=corvo_dot_v1_dot_schedule__pb2.PutScheduleRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_schedule__pb2.PutScheduleResponse.FromString,
                 _registered_method=True)
+        self.DeclareSchedules = channel.unary_unary(
+                '/corvo.v1.ScheduleService/DeclareSchedules',
+                request_serializer=corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesResponse.FromString,
+                _registered_method=True)
+        self.DeleteScheduleSet = channel.unary_unary(
+                '/corvo.v1.ScheduleService/DeleteScheduleSet',
+                request_serializer=corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetResponse.FromString,
+                _registered_method=True)
         self.ListSchedules = channel.unary_unary(
                 '/corvo.v1.ScheduleService/ListSchedules',
                 request_serializer=corvo_dot_v1_dot_schedule__pb2.ListSchedulesRequest.SerializeToString,
@@ -93,6 +103,26 @@ class ScheduleServiceServicer:
         """Creates or replaces a schedule. The same content again changes nothing. A change of the job or of a policy keeps the
         timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
         call, and slots that wait for their jitter or for the previous job are skipped.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeclareSchedules(self, request, context):
+        """Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+        set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+
+        Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+        first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+        for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteScheduleSet(self, request, context):
+        """Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+        worker that still declares the set creates it again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -155,6 +185,16 @@ def add_ScheduleServiceServicer_to_server(servicer, server):
                     servicer.PutSchedule,
                     request_deserializer=corvo_dot_v1_dot_schedule__pb2.PutScheduleRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_schedule__pb2.PutScheduleResponse.SerializeToString,
+            ),
+            'DeclareSchedules': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeclareSchedules,
+                    request_deserializer=corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesResponse.SerializeToString,
+            ),
+            'DeleteScheduleSet': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteScheduleSet,
+                    request_deserializer=corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetResponse.SerializeToString,
             ),
             'ListSchedules': grpc.unary_unary_rpc_method_handler(
                     servicer.ListSchedules,
@@ -224,6 +264,60 @@ class ScheduleService:
             '/corvo.v1.ScheduleService/PutSchedule',
             corvo_dot_v1_dot_schedule__pb2.PutScheduleRequest.SerializeToString,
             corvo_dot_v1_dot_schedule__pb2.PutScheduleResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeclareSchedules(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.ScheduleService/DeclareSchedules',
+            corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesRequest.SerializeToString,
+            corvo_dot_v1_dot_schedule__pb2.DeclareSchedulesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteScheduleSet(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.ScheduleService/DeleteScheduleSet',
+            corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetRequest.SerializeToString,
+            corvo_dot_v1_dot_schedule__pb2.DeleteScheduleSetResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -88,9 +88,39 @@ class ChainStep(_message.Message):
     __slots__ = ()
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
+    OPTIONS_FIELD_NUMBER: _ClassVar[int]
     queue: str
     payload_json: str
-    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ...) -> None: ...
+    options: JobOptions
+    def __init__(self, queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., options: _Optional[_Union[JobOptions, _Mapping]] = ...) -> None: ...
+
+class JobOptions(_message.Message):
+    __slots__ = ()
+    AGENT_FIELD_NUMBER: _ClassVar[int]
+    PRIORITY_FIELD_NUMBER: _ClassVar[int]
+    MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
+    RETRY_BACKOFF_FIELD_NUMBER: _ClassVar[int]
+    RETRY_BASE_DELAY_FIELD_NUMBER: _ClassVar[int]
+    RETRY_MAX_DELAY_FIELD_NUMBER: _ClassVar[int]
+    EXPIRE_AFTER_FIELD_NUMBER: _ClassVar[int]
+    TAGS_JSON_FIELD_NUMBER: _ClassVar[int]
+    EXPIRE_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    RETRY_BASE_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    RETRY_MAX_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    agent: AgentConfig
+    priority: str
+    max_retries: int
+    retry_backoff: str
+    retry_base_delay: str
+    retry_max_delay: str
+    expire_after: str
+    tags_json: str
+    expire_after_ms: int
+    retry_base_delay_ms: int
+    retry_max_delay_ms: int
+    delay_ms: int
+    def __init__(self, agent: _Optional[_Union[AgentConfig, _Mapping]] = ..., priority: _Optional[str] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay: _Optional[str] = ..., retry_max_delay: _Optional[str] = ..., expire_after: _Optional[str] = ..., tags_json: _Optional[str] = ..., expire_after_ms: _Optional[int] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., delay_ms: _Optional[int] = ...) -> None: ...
 
 class EnqueueRequest(_message.Message):
     __slots__ = ()
@@ -208,9 +238,11 @@ class BatchCallback(_message.Message):
     __slots__ = ()
     CALLBACK_QUEUE_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
+    CALLBACK_OPTIONS_FIELD_NUMBER: _ClassVar[int]
     callback_queue: str
     callback_payload_json: str
-    def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ...) -> None: ...
+    callback_options: JobOptions
+    def __init__(self, callback_queue: _Optional[str] = ..., callback_payload_json: _Optional[str] = ..., callback_options: _Optional[_Union[JobOptions, _Mapping]] = ...) -> None: ...
 
 class EnqueueBatchResponse(_message.Message):
     __slots__ = ()
@@ -325,6 +357,7 @@ class FetchBatchRequest(_message.Message):
     HOSTNAME_FIELD_NUMBER: _ClassVar[int]
     LEASE_DURATION_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
+    FREE_SLOTS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
@@ -332,9 +365,10 @@ class FetchBatchRequest(_message.Message):
     hostname: str
     lease_duration: int
     count: int
+    free_slots: int
     request_id: str
     validate_only: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., count: _Optional[int] = ..., free_slots: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class FetchBatchJob(_message.Message):
     __slots__ = ()
@@ -351,6 +385,7 @@ class FetchBatchJob(_message.Message):
     REVISION_NOTE_FIELD_NUMBER: _ClassVar[int]
     RELEASES_FIELD_NUMBER: _ClassVar[int]
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
+    START_NOW_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     payload_json: str
@@ -364,7 +399,8 @@ class FetchBatchJob(_message.Message):
     revision_note: str
     releases: int
     traceparent: str
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ...) -> None: ...
+    start_now: bool
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ()
@@ -456,6 +492,7 @@ class AckBatchItem(_message.Message):
     AGENT_STATUS_FIELD_NUMBER: _ClassVar[int]
     HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
     STEP_STATUS_FIELD_NUMBER: _ClassVar[int]
+    ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     result_json: str
     usage: UsageReport
@@ -466,7 +503,8 @@ class AckBatchItem(_message.Message):
     agent_status: str
     hold_reason: str
     step_status: str
-    def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., step_status: _Optional[str] = ...) -> None: ...
+    artifacts: _containers.RepeatedCompositeFieldContainer[JobArtifact]
+    def __init__(self, job_id: _Optional[str] = ..., result_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., agent_status: _Optional[str] = ..., hold_reason: _Optional[str] = ..., step_status: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[JobArtifact, _Mapping]]] = ...) -> None: ...
 
 class AckBatchRequest(_message.Message):
     __slots__ = ()
@@ -497,6 +535,7 @@ class LifecycleStreamRequest(_message.Message):
     ACKS_FIELD_NUMBER: _ClassVar[int]
     ENQUEUES_FIELD_NUMBER: _ClassVar[int]
     WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    FREE_SLOTS_FIELD_NUMBER: _ClassVar[int]
     RETRY_ID_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     queues: _containers.RepeatedScalarFieldContainer[str]
@@ -507,8 +546,9 @@ class LifecycleStreamRequest(_message.Message):
     acks: _containers.RepeatedCompositeFieldContainer[AckBatchItem]
     enqueues: _containers.RepeatedCompositeFieldContainer[LifecycleEnqueueItem]
     wait_ms: int
+    free_slots: int
     retry_id: str
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., retry_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
     __slots__ = ()
@@ -592,6 +632,11 @@ class LifecycleStreamResponse(_message.Message):
     LEADER_ADDR_FIELD_NUMBER: _ClassVar[int]
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
     ENQUEUE_OUTCOMES_FIELD_NUMBER: _ClassVar[int]
+    ENQUEUE_ERRORS_FIELD_NUMBER: _ClassVar[int]
+    ACK_ERRORS_FIELD_NUMBER: _ClassVar[int]
+    FETCH_ERROR_FIELD_NUMBER: _ClassVar[int]
+    FRAME_ERROR_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     jobs: _containers.RepeatedCompositeFieldContainer[FetchBatchJob]
     acked: int
@@ -600,7 +645,26 @@ class LifecycleStreamResponse(_message.Message):
     leader_addr: str
     outcomes: _containers.RepeatedScalarFieldContainer[AckOutcome]
     enqueue_outcomes: _containers.RepeatedScalarFieldContainer[EnqueueOutcome]
-    def __init__(self, request_id: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ..., acked: _Optional[int] = ..., error: _Optional[str] = ..., enqueued_job_ids: _Optional[_Iterable[str]] = ..., leader_addr: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ..., enqueue_outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ...) -> None: ...
+    enqueue_errors: _containers.RepeatedCompositeFieldContainer[FrameError]
+    ack_errors: _containers.RepeatedCompositeFieldContainer[FrameError]
+    fetch_error: FrameError
+    frame_error: FrameError
+    log_index: int
+    def __init__(self, request_id: _Optional[int] = ..., jobs: _Optional[_Iterable[_Union[FetchBatchJob, _Mapping]]] = ..., acked: _Optional[int] = ..., error: _Optional[str] = ..., enqueued_job_ids: _Optional[_Iterable[str]] = ..., leader_addr: _Optional[str] = ..., outcomes: _Optional[_Iterable[_Union[AckOutcome, str]]] = ..., enqueue_outcomes: _Optional[_Iterable[_Union[EnqueueOutcome, str]]] = ..., enqueue_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., ack_errors: _Optional[_Iterable[_Union[FrameError, _Mapping]]] = ..., fetch_error: _Optional[_Union[FrameError, _Mapping]] = ..., frame_error: _Optional[_Union[FrameError, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class FrameError(_message.Message):
+    __slots__ = ()
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    FIELD_FIELD_NUMBER: _ClassVar[int]
+    RETRY_AFTER_MS_FIELD_NUMBER: _ClassVar[int]
+    code: str
+    message: str
+    reason: str
+    field: str
+    retry_after_ms: int
+    def __init__(self, code: _Optional[str] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., field: _Optional[str] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
 class FailRequest(_message.Message):
     __slots__ = ()
@@ -697,6 +761,7 @@ class ReleaseRequest(_message.Message):
     CANCEL_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     COUNT_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    UNSTARTED_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     checkpoint_json: str
     fence: int
@@ -708,7 +773,8 @@ class ReleaseRequest(_message.Message):
     cancel: bool
     reason: str
     count_attempt: bool
-    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ...) -> None: ...
+    unstarted: bool
+    def __init__(self, job_id: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., delay_ms: _Optional[int] = ..., cancel: _Optional[bool] = ..., reason: _Optional[str] = ..., count_attempt: _Optional[bool] = ..., unstarted: _Optional[bool] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ()

@@ -63,7 +63,7 @@ const createKey: CommandSpec = {
     "corvo keys create ops --role operator",
   ],
   flags: [
-    { flags: "--role <role>", description: "readonly (default), worker, operator, admin, or a custom role" },
+    { flags: "--role <role>", description: "readonly (default), worker, app, operator, admin, or a custom role" },
     { flags: "--queues <patterns>", description: "queues that it can access, with commas and *; default: all" },
     { flags: "--in-namespace <name>", description: "namespace of the key; default: your own" },
     { flags: "--expires-at <time>", description: "expiry, RFC 3339; default: never" },

@@ -20,11 +20,11 @@ const listRoles: CommandSpec = {
   watch: true,
   list: true,
   examples: ["corvo roles list", "corvo roles list -o json", "corvo roles list -o name"],
-  notes: ["The built-in roles are readonly, worker, operator and admin."],
+  notes: ["The built-in roles are readonly, worker, app, operator and admin."],
   async run(session) {
     printList<Role>(session, await session.client.call("GET", "/api/v1/auth/roles"), {
       name: (role) => role.name,
-      empty: "No custom roles; the built-in ones are readonly, worker, operator and admin",
+      empty: "No custom roles; the built-in ones are readonly, worker, app, operator and admin",
       columns: [
         { title: "ROLE", value: (role) => role.name },
         { title: "CHANGED", value: (role) => session.time(role.updated_at ?? role.created_at) },

@@ -3,7 +3,7 @@ import { textOf } from "../state/command.js";
 import { EntityKind, type EntityTable } from "../tables/entities.js";
 
 /** All custom roles count as one, because callers can create any number of them. */
-const builtInRoles = new Set(["readonly", "worker", "operator", "admin"]);
+const builtInRoles = new Set(["readonly", "worker", "app", "operator", "admin"]);
 const reader = new AuditEntryReader();
 
 /** The rows of all namespaces, of one namespace, of one role in it, or of one principal with that role. */

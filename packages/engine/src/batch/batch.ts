@@ -3,6 +3,7 @@ import {
   endMessage,
   putBytes,
   putRange,
+  putRaw,
   putText,
   putUint64,
   Writer,
@@ -131,6 +132,8 @@ export interface CallbackGiven {
   callbackQueueEnd: number;
   callbackPayloadJsonStart: number;
   callbackPayloadJsonEnd: number;
+  callbackOptionsStart: number;
+  callbackOptionsEnd: number;
 }
 
 /** Why a batch cannot have this callback. */
@@ -147,6 +150,8 @@ export function addBatch(s: State, r: CallbackGiven): number {
   if (r.callbackPayloadJsonEnd > r.callbackPayloadJsonStart) {
     putRange(w, BatchFactsTag.callbackPayload, r.buf, r.callbackPayloadJsonStart, r.callbackPayloadJsonEnd);
   }
+  if (r.callbackOptionsEnd > r.callbackOptionsStart)
+    putRange(w, BatchFactsTag.callbackOptions, r.buf, r.callbackOptionsStart, r.callbackOptionsEnd);
   const id = encoder.encode(entityId("batch_", s.logTimeMs, s.entities.nextSerial));
   const namespace =
     r.callbackQueueEnd === r.callbackQueueStart
@@ -232,6 +237,7 @@ export function completeWhenDone(s: State, batch: number): void {
     if (facts.callbackPayloadEnd > facts.callbackPayloadStart) {
       putRange(to, EnqueueRequestTag.payloadJson, facts.buf, facts.callbackPayloadStart, facts.callbackPayloadEnd);
     }
+    putRaw(to, facts.buf, facts.callbackOptionsStart, facts.callbackOptionsEnd); // with the numbers of EnqueueRequest
   }
   s.follow.end(s.entities.serial(batch), 0, s.entities.namespace(batch));
 }

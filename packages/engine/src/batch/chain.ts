@@ -1,4 +1,4 @@
-import { putInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putInt32, putRange, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ChainFactsReader, ChainFactsTag } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
 import {
   ChainReader,
@@ -260,7 +260,7 @@ function failureMembers(s: State, row: number, at: number, change: DocumentEdit 
   ];
 }
 
-/** Requests the job of one step, with normal priority and defaults for everything else. `batch`: serial of its batch. */
+/** Requests the job of one step, with that step's options. `batch`: serial of its batch. */
 function follow(
   s: State,
   namespace: number,
@@ -275,6 +275,7 @@ function follow(
   const to = s.follow.begin();
   putRange(to, EnqueueRequestTag.queue, r.buf, step.queueStart, step.queueEnd);
   putText(to, EnqueueRequestTag.payloadJson, overlaid(members, r.buf, step.payloadJsonStart, step.payloadJsonEnd));
+  putRaw(to, r.buf, step.optionsStart, step.optionsEnd); // JobOptions has the field numbers of EnqueueRequest
   putRange(to, EnqueueRequestTag.chain, r.buf, r.chainStart, r.chainEnd);
   putRange(to, EnqueueRequestTag.chainId, r.buf, r.chainIdStart, r.chainIdEnd);
   putInt32(to, EnqueueRequestTag.chainStep, at);

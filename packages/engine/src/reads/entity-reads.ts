@@ -34,6 +34,7 @@ import {
   schedulePage,
   schedulesAwaitingSlots,
 } from "../schedule/records.js";
+import { isSettledVersion } from "../schedule/sets.js";
 import { textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { findEntity, keptJob, reaches } from "../state/resolve.js";
@@ -213,6 +214,11 @@ export class EntityReads {
   /** The schedule with this name. */
   schedule(name: string): ScheduleRecord | undefined {
     return scheduleNamed(this.state, this.tenant, name);
+  }
+
+  /** Reports whether this version of a set of schedules is in effect, and no rollback to another has begun. */
+  isScheduleSetAt(name: string, version: string): boolean {
+    return isSettledVersion(this.state, this.tenant, name, version);
   }
 
   /** Up to `max` schedules that were created after the one with this serial, oldest first. Fewer if they are large. */

@@ -12,7 +12,17 @@ import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
 import { checkItem } from "../worker/enqueue.js";
-import { contentOf, dropSlots, Flag, Num, reachesSchedule, scheduleId, setNextRun, startTiming } from "./schedule.js";
+import {
+  contentOf,
+  declaredRefusal,
+  dropSlots,
+  Flag,
+  Num,
+  reachesSchedule,
+  scheduleId,
+  setNextRun,
+  startTiming,
+} from "./schedule.js";
 import { scopeRefusal } from "./scope.js";
 
 const reader = new PutScheduleRequestReader();
@@ -24,22 +34,19 @@ const job = new EnqueueRequestReader();
  */
 export function putSchedule(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
-  const refusal = check(s, r);
-  if (refusal !== undefined) return refusal;
+  const row = scheduleToReplace(s, r);
+  if (typeof row !== "number") return row;
   const { entities: e } = s;
-  const row = findEntityOf(s, s.tenant, EntityKind.schedule, r.buf, r.nameStart, r.nameEnd);
   const replaced = row !== -1;
-  if (replaced && !reachesSchedule(s, s.tenant, row))
-    return refuse("FORBIDDEN", "the schedule is for a queue outside the key's queue scope", {
-      field: "name",
-    });
+  const declared = replaced ? declaredRefusal(s, row) : undefined;
+  if (declared !== undefined) return declared;
   const { namespace } = tenantOfQueue(s, r.buf, r.nameStart, r.nameEnd);
   const grows = !replaced || r.end - r.start > e.textEnd(row) - e.textStart(row);
   const full =
     (replaced ? undefined : quotaOfSchedules(s, namespace)) ?? (grows ? memoryRefusal(s, namespace) : undefined);
   if (full !== undefined) return full;
-  const added = replaced ? row : add(s, r);
-  if (replaced) replace(s, row, r);
+  const added = replaced ? row : addSchedule(s, r);
+  if (replaced) replaceSchedule(s, row, r);
   if (!s.answering) return undefined;
   putText(s.out, PutScheduleResponseTag.id, scheduleId(s, added));
   putRange(s.out, PutScheduleResponseTag.name, r.buf, r.nameStart, r.nameEnd);
@@ -48,7 +55,16 @@ export function putSchedule(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-function add(s: State, r: PutScheduleRequestReader): number {
+/** Checks a schedule. Returns the row of the one with its name, or -1 if it is new. */
+export function scheduleToReplace(s: State, r: PutScheduleRequestReader): number | Refusal {
+  const refusal = check(s, r);
+  if (refusal !== undefined) return refusal;
+  const row = findEntityOf(s, s.tenant, EntityKind.schedule, r.buf, r.nameStart, r.nameEnd);
+  if (row === -1 || reachesSchedule(s, s.tenant, row)) return row;
+  return refuse("FORBIDDEN", "the schedule is for a queue outside the key's queue scope", { field: "name" });
+}
+
+export function addSchedule(s: State, r: PutScheduleRequestReader): number {
   const row = addEntity(s, EntityKind.schedule, { buf: r.buf, start: r.nameStart, end: r.nameEnd }, r);
   s.entities.setNum(row, Num.createdMs, s.logTimeMs);
   if (r.paused) s.entities.setFlag(row, Flag.paused);
@@ -56,30 +72,33 @@ function add(s: State, r: PutScheduleRequestReader): number {
   return row;
 }
 
-/** Why a namespace can have no further schedule. */
-function quotaOfSchedules(s: State, namespace: number): Refusal | undefined {
+/** Why a namespace cannot have this many more schedules. */
+export function quotaOfSchedules(s: State, namespace: number, more = 1): Refusal | undefined {
   const share = s.entities.counts.share(EntityKind.schedule, namespace);
-  return shareExceeded({ what: "schedules", field: "name", max: s.schedulesMax, namespace, ...share });
+  return shareExceeded({ what: "schedules", field: "name", max: s.schedulesMax, namespace, ...share }, more);
 }
 
-function replace(s: State, row: number, r: PutScheduleRequestReader): void {
+/** Returns false if the schedule already had this content. */
+export function replaceSchedule(s: State, row: number, r: PutScheduleRequestReader): boolean {
   const { entities: e } = s;
   const old = contentOf(s, row);
   const wasPaused = (e.flag(row) & Flag.paused) !== 0;
   const paused = r.hasPaused ? r.paused : wasPaused;
-  if (paused === wasPaused && sameContent(old, r)) return;
+  if (paused === wasPaused && sameContent(old, r)) return false;
   const goesOn = !paused && !wasPaused && sameTiming(old, r);
   e.setText(row, r.buf, r.start, r.end);
   if (goesOn) {
     e.setNum(row, Num.updatedMs, s.logTimeMs);
-    return setNextRun(s, row, r);
+    setNextRun(s, row, r);
+    return true;
   }
   dropSlots(s, row);
   e.setFlag(row, paused ? Flag.paused : 0);
   startTiming(s, row, r);
+  return true;
 }
 
-const texts = ["cron", "timezone", "job", "jitter", "description", "principal"] as const;
+const texts = ["cron", "timezone", "job", "jitter", "description", "principal", "set"] as const;
 
 function sameContent(a: PutScheduleRequestReader, b: PutScheduleRequestReader): boolean {
   return a.overlap === b.overlap && a.catchUp === b.catchUp && texts.every((field) => sameText(a, b, field));

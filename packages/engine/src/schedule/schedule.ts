@@ -1,7 +1,7 @@
 import { putRange, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { PutScheduleRequestReader } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
+import { durationMs, entityId, everyMs, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
 import { findQueueOf, isVisible, keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -73,6 +73,25 @@ export function reachesSchedule(s: State, tenant: Tenant, row: number): boolean 
 export function contentOf(s: State, row: number): PutScheduleRequestReader {
   const text = s.entities.textOf(row);
   return reader.read(text, 0, text.length);
+}
+
+/** The name of the set that declares the schedule, or an empty string. */
+export function setOf(s: State, row: number): string {
+  const { buf, setStart, setEnd } = contentOf(s, row);
+  return textOf(buf, setStart, setEnd);
+}
+
+/** Rejects a direct change of a schedule that belongs to a set, because the set would then differ from its code. */
+export function declaredRefusal(s: State, row: number): Refusal | undefined {
+  const set = setOf(s, row);
+  if (set === "") return undefined;
+  const text = `this schedule is declared in code, in the set ${quoted(set)}; change the code, or pause the schedule`;
+  return refuse("WRONG_STATE", text, { field: "name" });
+}
+
+export function removeSchedule(s: State, row: number): void {
+  dropSlots(s, row);
+  s.entities.remove(row);
 }
 
 /** Call it after every change: sets the timer, or requests slots, or stops the schedule. */

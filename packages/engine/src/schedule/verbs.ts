@@ -7,7 +7,16 @@ import { findEntityOf } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { EnqueueOutcome } from "../worker/enqueue.js";
-import { contentOf, dropSlots, Flag, reachesSchedule, runSlot, startTiming } from "./schedule.js";
+import {
+  contentOf,
+  declaredRefusal,
+  dropSlots,
+  Flag,
+  reachesSchedule,
+  removeSchedule,
+  runSlot,
+  startTiming,
+} from "./schedule.js";
 
 /** All requests that name one schedule have its name in field 1. */
 const reader = new PauseScheduleRequestReader();
@@ -29,9 +38,9 @@ function scheduleNotFound(s: State): Refusal {
 export function deleteSchedule(s: State, c: Command): Refusal | undefined {
   const row = named(s, c);
   if (row === -1) return scheduleNotFound(s);
-  dropSlots(s, row);
-  s.entities.remove(row);
-  return undefined;
+  const declared = declaredRefusal(s, row);
+  if (declared === undefined) removeSchedule(s, row);
+  return declared;
 }
 
 /** Slots pass from now on, also those that wait. Paused already: nothing changes. */

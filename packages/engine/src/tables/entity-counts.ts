@@ -18,6 +18,7 @@ const ofNamespaces = new Set<number>([
   EntityKind.policy,
   EntityKind.queueDepth,
   EntityKind.schedule,
+  EntityKind.scheduleSet,
   EntityKind.webhook,
   EntityKind.webhookDelivery,
   EntityKind.workerOrder,

@@ -28,6 +28,8 @@ export const EntityKind = {
   dependencyEdge: 22,
   /** The newest job of one step of a large chain. See `batch/chain-jobs.ts`. */
   chainJob: 23,
+  /** Schedules that are declared together. Key: its name. See `schedule/sets.ts`. */
+  scheduleSet: 24,
   /** A job that a budget holds. Key: its sequence. */
   budgetHold: 30,
   /** What a worker was told. Key: its id. */

@@ -243,7 +243,10 @@ export function inspectItem(
     );
   if (fault === undefined)
     return (
-      agentStatusViolation(buf, r.agentStatusStart, r.agentStatusEnd, "agent_status") ?? holderViolation(r) ?? usage
+      agentStatusViolation(buf, r.agentStatusStart, r.agentStatusEnd, "agent_status") ??
+      (r.artifactsCount > 0 ? artifactsViolation(r) : undefined) ??
+      holderViolation(r) ??
+      usage
     );
   if (blank(buf, r.resultJsonStart, r.resultJsonEnd) || blank(buf, r.checkpointJsonStart, r.checkpointJsonEnd))
     r.hasUnknown = true;

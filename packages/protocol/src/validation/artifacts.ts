@@ -1,4 +1,4 @@
-import { type AckRequestReader, JobArtifactReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { type AckBatchItemReader, type AckRequestReader, JobArtifactReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { asciiWord } from "../ascii.js";
 import { limits } from "../limits.js";
 import { textOf } from "../utf8.js";
@@ -8,7 +8,7 @@ import { type Violation, violation } from "./validate-request.js";
 const artifact = new JobArtifactReader();
 
 /** Checks an ack that has artifacts. */
-export function artifactsViolation(r: AckRequestReader): Violation | undefined {
+export function artifactsViolation(r: AckRequestReader | AckBatchItemReader): Violation | undefined {
   const { buf, artifactsCount } = r;
   if (artifactsCount > limits.artifactsMax)
     return violation("TOO_LARGE", "artifacts", `too many artifacts: ${artifactsCount} (max ${limits.artifactsMax})`);
@@ -24,7 +24,8 @@ export function artifactsViolation(r: AckRequestReader): Violation | undefined {
   if (bytes > limits.artifactsBytesMax)
     return violation("TOO_LARGE", "artifacts", `artifacts too large: ${bytes} bytes (max ${limits.artifactsBytesMax})`);
   const status = asciiWord(
-    textOf(buf, r.agentStatusStart, r.agentStatusEnd) || textOf(buf, r.ackStatusStart, r.ackStatusEnd),
+    textOf(buf, r.agentStatusStart, r.agentStatusEnd) ||
+      ("ackStatusStart" in r ? textOf(buf, r.ackStatusStart, r.ackStatusEnd) : ""),
   );
   if (status !== "continue" && status !== "hold") return undefined;
   return violation("INVALID_VALUE", "artifacts", "artifacts are only for an ack that completes the job");

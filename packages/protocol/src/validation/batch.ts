@@ -4,7 +4,7 @@ import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
 import { unlessBlank } from "./enqueue.js";
 import { nameViolation, textViolation } from "./fields.js";
-import { callbackViolation } from "./relations.js";
+import { callbackOptionsViolation, callbackViolation } from "./relations.js";
 import { admit, defaultOptions, type ValidationOptions, type ValidRequest } from "./validate-request.js";
 
 const creation = new CreateBatchRequestReader();
@@ -26,7 +26,11 @@ export function validateCreateBatch(
       // The reader of BatchCallback does not know the other fields of this request.
       r.hasUnknown =
         unknown || (fault !== undefined && fault.reason === "INVALID_JSON" && unlessBlank(textAt(r)) === "");
-      return fault ?? textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
+      return (
+        fault ??
+        callbackOptionsViolation(r, r.start, r.end, "") ??
+        textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
+      );
     },
     (message) => {
       message.callbackPayloadJson = unlessBlank(message.callbackPayloadJson);

@@ -81,6 +81,8 @@ const rules = {
 
   [Verb.PUT_SCHEDULE]: rule(schedule.PutScheduleRequestSchema, schedules.validatePutSchedule),
   [Verb.DELETE_SCHEDULE]: rule(schedule.DeleteScheduleRequestSchema, schedules.validateDeleteSchedule),
+  [Verb.DECLARE_SCHEDULES]: rule(schedule.DeclareSchedulesRequestSchema, schedules.validateDeclareSchedules),
+  [Verb.DELETE_SCHEDULE_SET]: rule(schedule.DeleteScheduleSetRequestSchema, schedules.validateDeleteScheduleSet),
   [Verb.PAUSE_SCHEDULE]: rule(schedule.PauseScheduleRequestSchema, schedules.validatePauseSchedule),
   [Verb.RESUME_SCHEDULE]: rule(schedule.ResumeScheduleRequestSchema, schedules.validateResumeSchedule),
   [Verb.RUN_SCHEDULE]: rule(schedule.RunScheduleRequestSchema, schedules.validateRunSchedule, true),

@@ -23,7 +23,7 @@ import {
   timestampViolation,
   tooLarge,
 } from "./fields.js";
-import { callbackViolation, normalizeRelations, relationsViolation } from "./relations.js";
+import { callbackOptionsViolation, callbackViolation, normalizeRelations, relationsViolation } from "./relations.js";
 import { urlViolation } from "./urls.js";
 import {
   admit,
@@ -195,7 +195,10 @@ function inspectBatch(
       return violation("INVALID_VALUE", `jobs[${i}].batch_id`, `job ${i}: only one of batch_id and batch is allowed`);
     }
   }
-  const fault = r.hasBatch ? callbackViolation(r, r.batchStart, r.batchEnd, "batch.", options) : undefined;
+  const fault = r.hasBatch
+    ? (callbackViolation(r, r.batchStart, r.batchEnd, "batch.", options) ??
+      callbackOptionsViolation(r, r.batchStart, r.batchEnd, "batch."))
+    : undefined;
   if (fault !== undefined) return fault;
   return textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
 }

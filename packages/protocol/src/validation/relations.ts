@@ -11,6 +11,7 @@ import { eachJsonItem, eachJsonMember, isBlank, isNamed, jsonMember } from "../j
 import { limits } from "../limits.js";
 import { textOf } from "../utf8.js";
 import { behindNamespace, jsonObjectViolation, jsonViolation, nameViolation, textViolation } from "./fields.js";
+import { jobOptionsViolation } from "./job-options.js";
 import { type ValidationOptions, type Violation, violation } from "./validate-request.js";
 
 const chain = new ChainReader();
@@ -66,6 +67,7 @@ function chainViolation(r: EnqueueRequestReader, options: ValidationOptions): Vi
       options,
     );
     if (fault !== undefined) return fault;
+    if (i === 0 && step.hasOptions) return firstStepOptions;
     if (i > 0 || raw) continue;
     const same = textOf(buf, step.queueStart, step.queueEnd) === textOf(buf, r.queueStart, r.queueEnd);
     if (!same)
@@ -87,6 +89,12 @@ function chainViolation(r: EnqueueRequestReader, options: ValidationOptions): Vi
   );
 }
 
+const firstStepOptions = violation(
+  "INVALID_VALUE",
+  "chain.steps[0].options",
+  "the first step of a chain is the job itself; give its options in the request",
+);
+
 function stepViolation(
   r: EnqueueRequestReader,
   start: number,
@@ -99,7 +107,11 @@ function stepViolation(
   step.read(buf, start, end);
   if (step.hasUnknown) r.hasUnknown = true;
   const name = nameViolation(buf, step.queueStart, step.queueEnd, `${field}.queue`, required);
-  return name ?? payloadViolation(r, step.payloadJsonStart, step.payloadJsonEnd, `${field}.payload_json`, options);
+  return (
+    name ??
+    payloadViolation(r, step.payloadJsonStart, step.payloadJsonEnd, `${field}.payload_json`, options) ??
+    (step.hasOptions ? jobOptionsViolation(r, step.optionsStart, step.optionsEnd, `${field}.options`) : undefined)
+  );
 }
 
 function payloadViolation(
@@ -117,7 +129,20 @@ function payloadViolation(
   return fault;
 }
 
-/** Checks the callback of a batch. */
+/** Checks the options of a batch's callback. */
+export function callbackOptionsViolation(
+  r: { buf: Uint8Array; hasUnknown: boolean },
+  start: number,
+  end: number,
+  field: string,
+): Violation | undefined {
+  if (!callback.read(r.buf, start, end).hasCallbackOptions) return undefined;
+  if (callback.callbackQueueEnd === callback.callbackQueueStart)
+    return violation("REQUIRED", `${field}callback_queue`, "callback_options needs a callback_queue");
+  return jobOptionsViolation(r, callback.callbackOptionsStart, callback.callbackOptionsEnd, `${field}callback_options`);
+}
+
+/** Checks the queue and payload of a batch's callback. */
 export function callbackViolation(
   r: { buf: Uint8Array; hasUnknown: boolean },
   start: number,

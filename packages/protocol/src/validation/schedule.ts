@@ -27,6 +27,20 @@ export function validatePutSchedule(
   });
 }
 
+/** `corvo.v1.DeclareSchedulesRequest`. */
+export function validateDeclareSchedules(
+  bytes: Uint8Array,
+  options: ValidationOptions = defaultOptions,
+): ValidRequest | Refusal {
+  return admit(declaration, schedules.DeclareSchedulesRequestSchema, bytes, options, inspectSet, (message) => {
+    for (const { job } of message.schedules) if (job) normalizeJob(job);
+  });
+}
+
+export const validateDeleteScheduleSet = ofNamed(
+  new fast.DeleteScheduleSetRequestReader(),
+  schedules.DeleteScheduleSetRequestSchema,
+);
 export const validateDeleteSchedule = ofNamed(
   new fast.DeleteScheduleRequestReader(),
   schedules.DeleteScheduleRequestSchema,
@@ -42,7 +56,32 @@ export const validateResumeSchedule = ofNamed(
 export const validateRunSchedule = ofNamed(new fast.RunScheduleRequestReader(), schedules.RunScheduleRequestSchema);
 
 const put = new fast.PutScheduleRequestReader();
+const declaration = new fast.DeclareSchedulesRequestReader();
 const job = new EnqueueRequestReader();
+
+function inspectSet(r: fast.DeclareSchedulesRequestReader, options: ValidationOptions): Violation | undefined {
+  const { buf, schedulesCount: count } = r;
+  const name = nameViolation(buf, r.nameStart, r.nameEnd, "name");
+  if (name !== undefined) return name;
+  if (count > limits.schedulesInSetMax)
+    return violation("TOO_LARGE", "schedules", `too many schedules: ${count} (max ${limits.schedulesInSetMax})`);
+  for (let i = 0; i < count; i++) {
+    const fault = look(put.read(buf, r.schedulesStart[i], r.schedulesEnd[i]), options) ?? ownRequestViolation(put);
+    if (put.hasUnknown) {
+      r.hasUnknown = true; // the request is encoded and checked again
+      return undefined;
+    }
+    if (fault !== undefined)
+      return { ...fault, field: `schedules[${i}].${fault.field}`, text: `schedules[${i}]: ${fault.text}` };
+  }
+  return textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
+}
+
+/** A schedule in a set is not a request of its own. */
+function ownRequestViolation(r: fast.PutScheduleRequestReader): Violation | undefined {
+  const field = r.validateOnly ? "validate_only" : r.requestIdEnd > r.requestIdStart ? "request_id" : undefined;
+  return field && violation("INVALID_VALUE", field, `${field} is only allowed for the whole request`);
+}
 
 function look(r: fast.PutScheduleRequestReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;

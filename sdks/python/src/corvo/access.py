@@ -129,7 +129,7 @@ class Access(Calls):
         """Makes a key.
 
         Args:
-            role: `readonly`, `worker`, `operator`, `admin`, or a custom role.
+            role: `readonly`, `worker`, `app`, `operator`, `admin`, or a custom role.
             queue_scope: Patterns like `emails.*,reports`. Default: all queues.
             namespace: Default: the caller's.
             expires_at: Default: never.

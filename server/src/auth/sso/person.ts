@@ -87,7 +87,7 @@ export function samlPerson(header: (name: string) => string | undefined): Person
 }
 
 /** An identity has one role by which it is shown: the strongest. */
-const strongest = ["admin", "operator", "worker", "readonly"];
+const strongest = ["admin", "operator", "app", "worker", "readonly"];
 
 /**
  * The namespace whose roles apply to a call. `wanted`: the one that the call names. Who has no role there keeps those of

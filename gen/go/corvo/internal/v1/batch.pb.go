@@ -35,8 +35,10 @@ type BatchFacts struct {
 	CallbackSeq uint64 `protobuf:"varint,3,opt,name=callback_seq,json=callbackSeq,proto3" json:"callback_seq,omitempty"`
 	// Its creation time, Unix milliseconds.
 	CallbackCreatedMs uint64 `protobuf:"varint,4,opt,name=callback_created_ms,json=callbackCreatedMs,proto3" json:"callback_created_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The corvo.v1.JobOptions of the callback; empty: the defaults.
+	CallbackOptions []byte `protobuf:"bytes,5,opt,name=callback_options,json=callbackOptions,proto3" json:"callback_options,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *BatchFacts) Reset() {
@@ -95,6 +97,13 @@ func (x *BatchFacts) GetCallbackCreatedMs() uint64 {
 		return x.CallbackCreatedMs
 	}
 	return 0
+}
+
+func (x *BatchFacts) GetCallbackOptions() []byte {
+	if x != nil {
+		return x.CallbackOptions
+	}
+	return nil
 }
 
 // Text of a chain.
@@ -220,13 +229,14 @@ var File_corvo_internal_v1_batch_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_batch_proto_rawDesc = "" +
 	"\n" +
-	"\x1dcorvo/internal/v1/batch.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc3\x01\n" +
+	"\x1dcorvo/internal/v1/batch.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xee\x01\n" +
 	"\n" +
 	"BatchFacts\x12%\n" +
 	"\x0ecallback_queue\x18\x01 \x01(\fR\rcallbackQueue\x12)\n" +
 	"\x10callback_payload\x18\x02 \x01(\fR\x0fcallbackPayload\x12!\n" +
 	"\fcallback_seq\x18\x03 \x01(\x04R\vcallbackSeq\x128\n" +
-	"\x13callback_created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x11callbackCreatedMs:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
+	"\x13callback_created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x11callbackCreatedMs\x12)\n" +
+	"\x10callback_options\x18\x05 \x01(\fR\x0fcallbackOptions:\x06\x9a\xb5\x18\x02\b\x01\"[\n" +
 	"\n" +
 	"ChainFacts\x12\x14\n" +
 	"\x05chain\x18\x01 \x01(\fR\x05chain\x12/\n" +

@@ -185,6 +185,10 @@ const (
 	Verb_VERB_SERVER_SETTINGS Verb = 89
 	// PutDocumentCommand.
 	Verb_VERB_PUT_DOCUMENT Verb = 90
+	// DeclareSchedulesRequest.
+	Verb_VERB_DECLARE_SCHEDULES Verb = 91
+	// DeleteScheduleSetRequest.
+	Verb_VERB_DELETE_SCHEDULE_SET Verb = 92
 )
 
 // Enum value maps for Verb.
@@ -268,6 +272,8 @@ var (
 		86: "VERB_PLACE_NAMESPACE",
 		89: "VERB_SERVER_SETTINGS",
 		90: "VERB_PUT_DOCUMENT",
+		91: "VERB_DECLARE_SCHEDULES",
+		92: "VERB_DELETE_SCHEDULE_SET",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":              0,
@@ -348,6 +354,8 @@ var (
 		"VERB_PLACE_NAMESPACE":          86,
 		"VERB_SERVER_SETTINGS":          89,
 		"VERB_PUT_DOCUMENT":             90,
+		"VERB_DECLARE_SCHEDULES":        91,
+		"VERB_DELETE_SCHEDULE_SET":      92,
 	}
 )
 
@@ -1399,7 +1407,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xae\r\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xe8\r\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fVERB_ENQUEUE\x10\x01\x12\x16\n" +
@@ -1483,7 +1491,9 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x12VERB_REMOVE_MEMBER\x10U\x12\x18\n" +
 	"\x14VERB_PLACE_NAMESPACE\x10V\x12\x18\n" +
 	"\x14VERB_SERVER_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10ZB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x1a\n" +
+	"\x16VERB_DECLARE_SCHEDULES\x10[\x12\x1c\n" +
+	"\x18VERB_DELETE_SCHEDULE_SET\x10\\B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once

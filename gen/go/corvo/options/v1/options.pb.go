@@ -231,9 +231,9 @@ const (
 	Caller_CALLER_KNOWN Caller = 2
 	// The roles readonly, operator, admin.
 	Caller_CALLER_READER Caller = 3
-	// The roles readonly, worker, operator, admin.
+	// The roles readonly, worker, app, operator, admin.
 	Caller_CALLER_READER_OR_WORKER Caller = 4
-	// The roles worker, operator, admin. The audit log does not contain such calls.
+	// The roles worker, app, operator, admin. The audit log does not contain such calls.
 	Caller_CALLER_WORKER Caller = 5
 	// The roles operator, admin.
 	Caller_CALLER_OPERATOR Caller = 6
@@ -803,7 +803,9 @@ type Access struct {
 	Unlimited bool `protobuf:"varint,6,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
 	// True: the method is a frequent operation like an enqueue, so the audit log does not contain it, although it
 	// requires more than the role `worker`.
-	Daily         bool `protobuf:"varint,7,opt,name=daily,proto3" json:"daily,omitempty"`
+	Daily bool `protobuf:"varint,7,opt,name=daily,proto3" json:"daily,omitempty"`
+	// True: the role `app` may call the method. That role may also call every method that the role `worker` may.
+	App           bool `protobuf:"varint,8,opt,name=app,proto3" json:"app,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -883,6 +885,13 @@ func (x *Access) GetUnlimited() bool {
 func (x *Access) GetDaily() bool {
 	if x != nil {
 		return x.Daily
+	}
+	return false
+}
+
+func (x *Access) GetApp() bool {
+	if x != nil {
+		return x.App
 	}
 	return false
 }
@@ -1052,7 +1061,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x11error_code_always\x18\t \x01(\bR\x0ferrorCodeAlways\x12(\n" +
 	"\x10refused_with_400\x18\n" +
 	" \x01(\bR\x0erefusedWith400\x12!\n" +
-	"\fplain_errors\x18\v \x01(\tR\vplainErrors\"\xe5\x01\n" +
+	"\fplain_errors\x18\v \x01(\tR\vplainErrors\"\xf7\x01\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +
@@ -1060,7 +1069,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x05scope\x18\x04 \x01(\x0e2\x17.corvo.options.v1.ScopeR\x05scope\x12\x12\n" +
 	"\x04cost\x18\x05 \x01(\tR\x04cost\x12\x1c\n" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
-	"\x05daily\x18\a \x01(\bR\x05daily\"\"\n" +
+	"\x05daily\x18\a \x01(\bR\x05daily\x12\x10\n" +
+	"\x03app\x18\b \x01(\bR\x03app\"\"\n" +
 	"\fMessageRules\x12\x12\n" +
 	"\x04fast\x18\x01 \x01(\bR\x04fast*\xf9\x02\n" +
 	"\x06Format\x12\x16\n" +

@@ -38,6 +38,12 @@ const (
 	// ScheduleServicePutScheduleProcedure is the fully-qualified name of the ScheduleService's
 	// PutSchedule RPC.
 	ScheduleServicePutScheduleProcedure = "/corvo.v1.ScheduleService/PutSchedule"
+	// ScheduleServiceDeclareSchedulesProcedure is the fully-qualified name of the ScheduleService's
+	// DeclareSchedules RPC.
+	ScheduleServiceDeclareSchedulesProcedure = "/corvo.v1.ScheduleService/DeclareSchedules"
+	// ScheduleServiceDeleteScheduleSetProcedure is the fully-qualified name of the ScheduleService's
+	// DeleteScheduleSet RPC.
+	ScheduleServiceDeleteScheduleSetProcedure = "/corvo.v1.ScheduleService/DeleteScheduleSet"
 	// ScheduleServiceListSchedulesProcedure is the fully-qualified name of the ScheduleService's
 	// ListSchedules RPC.
 	ScheduleServiceListSchedulesProcedure = "/corvo.v1.ScheduleService/ListSchedules"
@@ -67,6 +73,16 @@ type ScheduleServiceClient interface {
 	// timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
 	// call, and slots that wait for their jitter or for the previous job are skipped.
 	PutSchedule(context.Context, *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error)
+	// Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+	// set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+	//
+	// Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+	// first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+	// for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
+	// Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+	// worker that still declares the set creates it again.
+	DeleteScheduleSet(context.Context, *connect.Request[v1.DeleteScheduleSetRequest]) (*connect.Response[v1.DeleteScheduleSetResponse], error)
 	// Returns the schedules in the order of their creation.
 	ListSchedules(context.Context, *connect.Request[v1.ListSchedulesRequest]) (*connect.Response[v1.ListSchedulesResponse], error)
 	// Returns one schedule.
@@ -99,6 +115,18 @@ func NewScheduleServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			httpClient,
 			baseURL+ScheduleServicePutScheduleProcedure,
 			connect.WithSchema(scheduleServiceMethods.ByName("PutSchedule")),
+			connect.WithClientOptions(opts...),
+		),
+		declareSchedules: connect.NewClient[v1.DeclareSchedulesRequest, v1.DeclareSchedulesResponse](
+			httpClient,
+			baseURL+ScheduleServiceDeclareSchedulesProcedure,
+			connect.WithSchema(scheduleServiceMethods.ByName("DeclareSchedules")),
+			connect.WithClientOptions(opts...),
+		),
+		deleteScheduleSet: connect.NewClient[v1.DeleteScheduleSetRequest, v1.DeleteScheduleSetResponse](
+			httpClient,
+			baseURL+ScheduleServiceDeleteScheduleSetProcedure,
+			connect.WithSchema(scheduleServiceMethods.ByName("DeleteScheduleSet")),
 			connect.WithClientOptions(opts...),
 		),
 		listSchedules: connect.NewClient[v1.ListSchedulesRequest, v1.ListSchedulesResponse](
@@ -151,19 +179,31 @@ func NewScheduleServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 
 // scheduleServiceClient implements ScheduleServiceClient.
 type scheduleServiceClient struct {
-	putSchedule    *connect.Client[v1.PutScheduleRequest, v1.PutScheduleResponse]
-	listSchedules  *connect.Client[v1.ListSchedulesRequest, v1.ListSchedulesResponse]
-	getSchedule    *connect.Client[v1.GetScheduleRequest, v1.GetScheduleResponse]
-	deleteSchedule *connect.Client[v1.DeleteScheduleRequest, v1.DeleteScheduleResponse]
-	pauseSchedule  *connect.Client[v1.PauseScheduleRequest, v1.PauseScheduleResponse]
-	resumeSchedule *connect.Client[v1.ResumeScheduleRequest, v1.ResumeScheduleResponse]
-	runSchedule    *connect.Client[v1.RunScheduleRequest, v1.RunScheduleResponse]
-	nextRuns       *connect.Client[v1.NextRunsRequest, v1.NextRunsResponse]
+	putSchedule       *connect.Client[v1.PutScheduleRequest, v1.PutScheduleResponse]
+	declareSchedules  *connect.Client[v1.DeclareSchedulesRequest, v1.DeclareSchedulesResponse]
+	deleteScheduleSet *connect.Client[v1.DeleteScheduleSetRequest, v1.DeleteScheduleSetResponse]
+	listSchedules     *connect.Client[v1.ListSchedulesRequest, v1.ListSchedulesResponse]
+	getSchedule       *connect.Client[v1.GetScheduleRequest, v1.GetScheduleResponse]
+	deleteSchedule    *connect.Client[v1.DeleteScheduleRequest, v1.DeleteScheduleResponse]
+	pauseSchedule     *connect.Client[v1.PauseScheduleRequest, v1.PauseScheduleResponse]
+	resumeSchedule    *connect.Client[v1.ResumeScheduleRequest, v1.ResumeScheduleResponse]
+	runSchedule       *connect.Client[v1.RunScheduleRequest, v1.RunScheduleResponse]
+	nextRuns          *connect.Client[v1.NextRunsRequest, v1.NextRunsResponse]
 }
 
 // PutSchedule calls corvo.v1.ScheduleService.PutSchedule.
 func (c *scheduleServiceClient) PutSchedule(ctx context.Context, req *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error) {
 	return c.putSchedule.CallUnary(ctx, req)
+}
+
+// DeclareSchedules calls corvo.v1.ScheduleService.DeclareSchedules.
+func (c *scheduleServiceClient) DeclareSchedules(ctx context.Context, req *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error) {
+	return c.declareSchedules.CallUnary(ctx, req)
+}
+
+// DeleteScheduleSet calls corvo.v1.ScheduleService.DeleteScheduleSet.
+func (c *scheduleServiceClient) DeleteScheduleSet(ctx context.Context, req *connect.Request[v1.DeleteScheduleSetRequest]) (*connect.Response[v1.DeleteScheduleSetResponse], error) {
+	return c.deleteScheduleSet.CallUnary(ctx, req)
 }
 
 // ListSchedules calls corvo.v1.ScheduleService.ListSchedules.
@@ -207,6 +247,16 @@ type ScheduleServiceHandler interface {
 	// timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
 	// call, and slots that wait for their jitter or for the previous job are skipped.
 	PutSchedule(context.Context, *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error)
+	// Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+	// set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+	//
+	// Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+	// first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+	// for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
+	// Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+	// worker that still declares the set creates it again.
+	DeleteScheduleSet(context.Context, *connect.Request[v1.DeleteScheduleSetRequest]) (*connect.Response[v1.DeleteScheduleSetResponse], error)
 	// Returns the schedules in the order of their creation.
 	ListSchedules(context.Context, *connect.Request[v1.ListSchedulesRequest]) (*connect.Response[v1.ListSchedulesResponse], error)
 	// Returns one schedule.
@@ -235,6 +285,18 @@ func NewScheduleServiceHandler(svc ScheduleServiceHandler, opts ...connect.Handl
 		ScheduleServicePutScheduleProcedure,
 		svc.PutSchedule,
 		connect.WithSchema(scheduleServiceMethods.ByName("PutSchedule")),
+		connect.WithHandlerOptions(opts...),
+	)
+	scheduleServiceDeclareSchedulesHandler := connect.NewUnaryHandler(
+		ScheduleServiceDeclareSchedulesProcedure,
+		svc.DeclareSchedules,
+		connect.WithSchema(scheduleServiceMethods.ByName("DeclareSchedules")),
+		connect.WithHandlerOptions(opts...),
+	)
+	scheduleServiceDeleteScheduleSetHandler := connect.NewUnaryHandler(
+		ScheduleServiceDeleteScheduleSetProcedure,
+		svc.DeleteScheduleSet,
+		connect.WithSchema(scheduleServiceMethods.ByName("DeleteScheduleSet")),
 		connect.WithHandlerOptions(opts...),
 	)
 	scheduleServiceListSchedulesHandler := connect.NewUnaryHandler(
@@ -286,6 +348,10 @@ func NewScheduleServiceHandler(svc ScheduleServiceHandler, opts ...connect.Handl
 		switch r.URL.Path {
 		case ScheduleServicePutScheduleProcedure:
 			scheduleServicePutScheduleHandler.ServeHTTP(w, r)
+		case ScheduleServiceDeclareSchedulesProcedure:
+			scheduleServiceDeclareSchedulesHandler.ServeHTTP(w, r)
+		case ScheduleServiceDeleteScheduleSetProcedure:
+			scheduleServiceDeleteScheduleSetHandler.ServeHTTP(w, r)
 		case ScheduleServiceListSchedulesProcedure:
 			scheduleServiceListSchedulesHandler.ServeHTTP(w, r)
 		case ScheduleServiceGetScheduleProcedure:
@@ -311,6 +377,14 @@ type UnimplementedScheduleServiceHandler struct{}
 
 func (UnimplementedScheduleServiceHandler) PutSchedule(context.Context, *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ScheduleService.PutSchedule is not implemented"))
+}
+
+func (UnimplementedScheduleServiceHandler) DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ScheduleService.DeclareSchedules is not implemented"))
+}
+
+func (UnimplementedScheduleServiceHandler) DeleteScheduleSet(context.Context, *connect.Request[v1.DeleteScheduleSetRequest]) (*connect.Response[v1.DeleteScheduleSetResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.ScheduleService.DeleteScheduleSet is not implemented"))
 }
 
 func (UnimplementedScheduleServiceHandler) ListSchedules(context.Context, *connect.Request[v1.ListSchedulesRequest]) (*connect.Response[v1.ListSchedulesResponse], error) {

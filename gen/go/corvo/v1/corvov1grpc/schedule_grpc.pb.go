@@ -23,14 +23,16 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ScheduleService_PutSchedule_FullMethodName    = "/corvo.v1.ScheduleService/PutSchedule"
-	ScheduleService_ListSchedules_FullMethodName  = "/corvo.v1.ScheduleService/ListSchedules"
-	ScheduleService_GetSchedule_FullMethodName    = "/corvo.v1.ScheduleService/GetSchedule"
-	ScheduleService_DeleteSchedule_FullMethodName = "/corvo.v1.ScheduleService/DeleteSchedule"
-	ScheduleService_PauseSchedule_FullMethodName  = "/corvo.v1.ScheduleService/PauseSchedule"
-	ScheduleService_ResumeSchedule_FullMethodName = "/corvo.v1.ScheduleService/ResumeSchedule"
-	ScheduleService_RunSchedule_FullMethodName    = "/corvo.v1.ScheduleService/RunSchedule"
-	ScheduleService_NextRuns_FullMethodName       = "/corvo.v1.ScheduleService/NextRuns"
+	ScheduleService_PutSchedule_FullMethodName       = "/corvo.v1.ScheduleService/PutSchedule"
+	ScheduleService_DeclareSchedules_FullMethodName  = "/corvo.v1.ScheduleService/DeclareSchedules"
+	ScheduleService_DeleteScheduleSet_FullMethodName = "/corvo.v1.ScheduleService/DeleteScheduleSet"
+	ScheduleService_ListSchedules_FullMethodName     = "/corvo.v1.ScheduleService/ListSchedules"
+	ScheduleService_GetSchedule_FullMethodName       = "/corvo.v1.ScheduleService/GetSchedule"
+	ScheduleService_DeleteSchedule_FullMethodName    = "/corvo.v1.ScheduleService/DeleteSchedule"
+	ScheduleService_PauseSchedule_FullMethodName     = "/corvo.v1.ScheduleService/PauseSchedule"
+	ScheduleService_ResumeSchedule_FullMethodName    = "/corvo.v1.ScheduleService/ResumeSchedule"
+	ScheduleService_RunSchedule_FullMethodName       = "/corvo.v1.ScheduleService/RunSchedule"
+	ScheduleService_NextRuns_FullMethodName          = "/corvo.v1.ScheduleService/NextRuns"
 )
 
 // ScheduleServiceClient is the client API for ScheduleService service.
@@ -47,6 +49,16 @@ type ScheduleServiceClient interface {
 	// timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
 	// call, and slots that wait for their jitter or for the previous job are skipped.
 	PutSchedule(ctx context.Context, in *PutScheduleRequest, opts ...grpc.CallOption) (*PutScheduleResponse, error)
+	// Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+	// set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+	//
+	// Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+	// first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+	// for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+	DeclareSchedules(ctx context.Context, in *DeclareSchedulesRequest, opts ...grpc.CallOption) (*DeclareSchedulesResponse, error)
+	// Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+	// worker that still declares the set creates it again.
+	DeleteScheduleSet(ctx context.Context, in *DeleteScheduleSetRequest, opts ...grpc.CallOption) (*DeleteScheduleSetResponse, error)
 	// Returns the schedules in the order of their creation.
 	ListSchedules(ctx context.Context, in *ListSchedulesRequest, opts ...grpc.CallOption) (*ListSchedulesResponse, error)
 	// Returns one schedule.
@@ -76,6 +88,26 @@ func (c *scheduleServiceClient) PutSchedule(ctx context.Context, in *PutSchedule
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PutScheduleResponse)
 	err := c.cc.Invoke(ctx, ScheduleService_PutSchedule_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *scheduleServiceClient) DeclareSchedules(ctx context.Context, in *DeclareSchedulesRequest, opts ...grpc.CallOption) (*DeclareSchedulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeclareSchedulesResponse)
+	err := c.cc.Invoke(ctx, ScheduleService_DeclareSchedules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *scheduleServiceClient) DeleteScheduleSet(ctx context.Context, in *DeleteScheduleSetRequest, opts ...grpc.CallOption) (*DeleteScheduleSetResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteScheduleSetResponse)
+	err := c.cc.Invoke(ctx, ScheduleService_DeleteScheduleSet_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +198,16 @@ type ScheduleServiceServer interface {
 	// timing. A change of `cron` or `timezone`, a pause and a resume restart it: the first slot is after the time of this
 	// call, and slots that wait for their jitter or for the previous job are skipped.
 	PutSchedule(context.Context, *PutScheduleRequest) (*PutScheduleResponse, error)
+	// Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+	// set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+	//
+	// Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+	// first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+	// for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+	DeclareSchedules(context.Context, *DeclareSchedulesRequest) (*DeclareSchedulesResponse, error)
+	// Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+	// worker that still declares the set creates it again.
+	DeleteScheduleSet(context.Context, *DeleteScheduleSetRequest) (*DeleteScheduleSetResponse, error)
 	// Returns the schedules in the order of their creation.
 	ListSchedules(context.Context, *ListSchedulesRequest) (*ListSchedulesResponse, error)
 	// Returns one schedule.
@@ -193,6 +235,12 @@ type UnimplementedScheduleServiceServer struct{}
 
 func (UnimplementedScheduleServiceServer) PutSchedule(context.Context, *PutScheduleRequest) (*PutScheduleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutSchedule not implemented")
+}
+func (UnimplementedScheduleServiceServer) DeclareSchedules(context.Context, *DeclareSchedulesRequest) (*DeclareSchedulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeclareSchedules not implemented")
+}
+func (UnimplementedScheduleServiceServer) DeleteScheduleSet(context.Context, *DeleteScheduleSetRequest) (*DeleteScheduleSetResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteScheduleSet not implemented")
 }
 func (UnimplementedScheduleServiceServer) ListSchedules(context.Context, *ListSchedulesRequest) (*ListSchedulesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSchedules not implemented")
@@ -250,6 +298,42 @@ func _ScheduleService_PutSchedule_Handler(srv interface{}, ctx context.Context, 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ScheduleServiceServer).PutSchedule(ctx, req.(*PutScheduleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ScheduleService_DeclareSchedules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeclareSchedulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ScheduleServiceServer).DeclareSchedules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ScheduleService_DeclareSchedules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ScheduleServiceServer).DeclareSchedules(ctx, req.(*DeclareSchedulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ScheduleService_DeleteScheduleSet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteScheduleSetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ScheduleServiceServer).DeleteScheduleSet(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ScheduleService_DeleteScheduleSet_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ScheduleServiceServer).DeleteScheduleSet(ctx, req.(*DeleteScheduleSetRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -390,6 +474,14 @@ var ScheduleService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutSchedule",
 			Handler:    _ScheduleService_PutSchedule_Handler,
+		},
+		{
+			MethodName: "DeclareSchedules",
+			Handler:    _ScheduleService_DeclareSchedules_Handler,
+		},
+		{
+			MethodName: "DeleteScheduleSet",
+			Handler:    _ScheduleService_DeleteScheduleSet_Handler,
 		},
 		{
 			MethodName: "ListSchedules",

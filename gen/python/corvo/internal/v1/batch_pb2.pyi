@@ -13,11 +13,13 @@ class BatchFacts(_message.Message):
     CALLBACK_PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_SEQ_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_CREATED_MS_FIELD_NUMBER: _ClassVar[int]
+    CALLBACK_OPTIONS_FIELD_NUMBER: _ClassVar[int]
     callback_queue: bytes
     callback_payload: bytes
     callback_seq: int
     callback_created_ms: int
-    def __init__(self, callback_queue: _Optional[bytes] = ..., callback_payload: _Optional[bytes] = ..., callback_seq: _Optional[int] = ..., callback_created_ms: _Optional[int] = ...) -> None: ...
+    callback_options: bytes
+    def __init__(self, callback_queue: _Optional[bytes] = ..., callback_payload: _Optional[bytes] = ..., callback_seq: _Optional[int] = ..., callback_created_ms: _Optional[int] = ..., callback_options: _Optional[bytes] = ...) -> None: ...
 
 class ChainFacts(_message.Message):
     __slots__ = ()

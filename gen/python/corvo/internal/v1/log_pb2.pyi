@@ -88,6 +88,8 @@ class Verb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     VERB_PLACE_NAMESPACE: _ClassVar[Verb]
     VERB_SERVER_SETTINGS: _ClassVar[Verb]
     VERB_PUT_DOCUMENT: _ClassVar[Verb]
+    VERB_DECLARE_SCHEDULES: _ClassVar[Verb]
+    VERB_DELETE_SCHEDULE_SET: _ClassVar[Verb]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -166,6 +168,8 @@ VERB_REMOVE_MEMBER: Verb
 VERB_PLACE_NAMESPACE: Verb
 VERB_SERVER_SETTINGS: Verb
 VERB_PUT_DOCUMENT: Verb
+VERB_DECLARE_SCHEDULES: Verb
+VERB_DELETE_SCHEDULE_SET: Verb
 
 class LogEntry(_message.Message):
     __slots__ = ()

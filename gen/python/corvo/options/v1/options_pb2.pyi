@@ -201,6 +201,7 @@ class Access(_message.Message):
     COST_FIELD_NUMBER: _ClassVar[int]
     UNLIMITED_FIELD_NUMBER: _ClassVar[int]
     DAILY_FIELD_NUMBER: _ClassVar[int]
+    APP_FIELD_NUMBER: _ClassVar[int]
     resource: str
     action: str
     caller: Caller
@@ -208,7 +209,8 @@ class Access(_message.Message):
     cost: str
     unlimited: bool
     daily: bool
-    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ...) -> None: ...
+    app: bool
+    def __init__(self, resource: _Optional[str] = ..., action: _Optional[str] = ..., caller: _Optional[_Union[Caller, str]] = ..., scope: _Optional[_Union[Scope, str]] = ..., cost: _Optional[str] = ..., unlimited: _Optional[bool] = ..., daily: _Optional[bool] = ..., app: _Optional[bool] = ...) -> None: ...
 
 class MessageRules(_message.Message):
     __slots__ = ()

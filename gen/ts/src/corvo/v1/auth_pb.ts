@@ -266,7 +266,7 @@ export type ApiKey = Message<"corvo.v1.ApiKey"> & {
   namespace: string;
 
   /**
-   * `readonly`, `worker`, `operator`, `admin`, or a custom role.
+   * `readonly`, `worker`, `app`, `operator`, `admin`, or a custom role.
    *
    * @generated from field: string role = 4;
    */

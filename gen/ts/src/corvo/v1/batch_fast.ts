@@ -6,6 +6,8 @@
 
 import type { Writer } from "../fast/runtime.js";
 import { beginMessage, endMessage, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import type { JobOptionsInit } from "./worker_fast.js";
+import { encodeJobOptions } from "./worker_fast.js";
 
 
 /** Reads corvo.v1.CreateBatchRequest. */
@@ -14,6 +16,9 @@ export class CreateBatchRequestReader extends Reader {
   callbackQueueEnd = 0;
   callbackPayloadJsonStart = 0;
   callbackPayloadJsonEnd = 0;
+  callbackOptionsStart = 0;
+  callbackOptionsEnd = 0;
+  hasCallbackOptions = false;
   openMax = -0;
   requestIdStart = 0;
   requestIdEnd = 0;
@@ -28,6 +33,9 @@ export class CreateBatchRequestReader extends Reader {
     this.callbackQueueEnd = 0;
     this.callbackPayloadJsonStart = 0;
     this.callbackPayloadJsonEnd = 0;
+    this.callbackOptionsStart = 0;
+    this.callbackOptionsEnd = 0;
+    this.hasCallbackOptions = false;
     this.openMax = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
@@ -90,6 +98,25 @@ export class CreateBatchRequestReader extends Reader {
       }
       } else {
       switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOptionsEnd !== 0) this.hasUnknown = true;
+          this.callbackOptionsStart = pos;
+          this.callbackOptionsEnd = pos += n;
+          this.hasCallbackOptions = true;
+          break;
+        }
         case 109: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -152,6 +179,7 @@ export class CreateBatchRequestReader extends Reader {
 export const CreateBatchRequestTag = {
   callbackQueue: 10,
   callbackPayloadJson: 18,
+  callbackOptions: 802,
   openMax: 872,
   requestId: 882,
   validateOnly: 1520,
@@ -161,15 +189,22 @@ export const CreateBatchRequestTag = {
 export interface CreateBatchRequestInit {
   callbackQueue?: string | Uint8Array;
   callbackPayloadJson?: string | Uint8Array;
+  callbackOptions?: JobOptionsInit;
   openMax?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
 
+let callbackOptionsOfCreateBatchRequest = 0;
 /** Writes the fields of corvo.v1.CreateBatchRequest, without a length before them. */
 export function encodeCreateBatchRequest(w: Writer, init: CreateBatchRequestInit): void {
   if (init.callbackQueue !== undefined && init.callbackQueue.length > 0) putStringOrBytes(w, 10, init.callbackQueue);
   if (init.callbackPayloadJson !== undefined && init.callbackPayloadJson.length > 0) putStringOrBytes(w, 18, init.callbackPayloadJson);
+  if (init.callbackOptions !== undefined) {
+    const at = beginMessage(w, 802, callbackOptionsOfCreateBatchRequest);
+    encodeJobOptions(w, init.callbackOptions);
+    callbackOptionsOfCreateBatchRequest = endMessage(w, at);
+  }
   if (init.openMax !== undefined && init.openMax !== 0) putUint32(w, 872, init.openMax);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, shortVarint, truncated } from "../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
 import type { EnqueueRequestInit } from "./worker_fast.js";
 import { encodeEnqueueRequest } from "./worker_fast.js";
 
@@ -29,6 +29,8 @@ export class PutScheduleRequestReader extends Reader {
   hasPaused = false;
   descriptionStart = 0;
   descriptionEnd = 0;
+  setStart = 0;
+  setEnd = 0;
   principalStart = 0;
   principalEnd = 0;
   requestIdStart = 0;
@@ -57,6 +59,8 @@ export class PutScheduleRequestReader extends Reader {
     this.hasPaused = false;
     this.descriptionStart = 0;
     this.descriptionEnd = 0;
+    this.setStart = 0;
+    this.setEnd = 0;
     this.principalStart = 0;
     this.principalEnd = 0;
     this.requestIdStart = 0;
@@ -240,6 +244,24 @@ export class PutScheduleRequestReader extends Reader {
       }
       } else {
       switch (tag >>> 3) {
+        case 108: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.setEnd !== 0) this.hasUnknown = true;
+          this.setStart = pos;
+          this.setEnd = pos += n;
+          break;
+        }
         case 109: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -312,6 +334,7 @@ export const PutScheduleRequestTag = {
   jitter: 58,
   paused: 64,
   description: 74,
+  set: 866,
   principal: 874,
   requestId: 882,
   validateOnly: 1520,
@@ -328,6 +351,7 @@ export interface PutScheduleRequestInit {
   jitter?: string | Uint8Array;
   paused?: boolean;
   description?: string | Uint8Array;
+  set?: string | Uint8Array;
   principal?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
@@ -349,6 +373,7 @@ export function encodePutScheduleRequest(w: Writer, init: PutScheduleRequestInit
   if (init.jitter !== undefined && init.jitter.length > 0) putStringOrBytes(w, 58, init.jitter);
   if (init.paused !== undefined) putBool(w, 64, init.paused);
   if (init.description !== undefined && init.description.length > 0) putStringOrBytes(w, 74, init.description);
+  if (init.set !== undefined && init.set.length > 0) putStringOrBytes(w, 866, init.set);
   if (init.principal !== undefined && init.principal.length > 0) putStringOrBytes(w, 874, init.principal);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
@@ -502,6 +527,576 @@ export function encodePutScheduleResponse(w: Writer, init: PutScheduleResponseIn
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 18, init.name);
   if (init.replaced !== undefined && init.replaced) putBool(w, 24, init.replaced);
   if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
+}
+
+/** Reads corvo.v1.DeclareSchedulesRequest. */
+export class DeclareSchedulesRequestReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  schedulesCount = 0;
+  schedulesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  schedulesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  force = false;
+  versionStart = 0;
+  versionEnd = 0;
+  requestIdStart = 0;
+  requestIdEnd = 0;
+  validateOnly = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.schedulesCount = 0;
+    this.force = false;
+    this.versionStart = 0;
+    this.versionEnd = 0;
+    this.requestIdStart = 0;
+    this.requestIdEnd = 0;
+    this.validateOnly = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.schedulesCount++;
+          if (i === this.schedulesStart.length) {
+            this.schedulesStart = grown(this.schedulesStart);
+            this.schedulesEnd = grown(this.schedulesEnd);
+          }
+          this.schedulesStart[i] = pos;
+          this.schedulesEnd[i] = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 108: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.versionEnd !== 0) this.hasUnknown = true;
+          this.versionStart = pos;
+          this.versionEnd = pos += n;
+          break;
+        }
+        case 110: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestIdEnd !== 0) this.hasUnknown = true;
+          this.requestIdStart = pos;
+          this.requestIdEnd = pos += n;
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.validateOnly = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.validateOnly = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.DeclareSchedulesRequest for the put functions. */
+export const DeclareSchedulesRequestTag = {
+  name: 10,
+  schedules: 18,
+  force: 24,
+  version: 866,
+  requestId: 882,
+  validateOnly: 1520,
+} as const;
+
+/** What `encodeDeclareSchedulesRequest` writes. What is absent or zero is not written. */
+export interface DeclareSchedulesRequestInit {
+  name?: string | Uint8Array;
+  schedules?: readonly PutScheduleRequestInit[];
+  force?: boolean;
+  version?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+}
+
+let schedulesOfDeclareSchedulesRequest = 0;
+/** Writes the fields of corvo.v1.DeclareSchedulesRequest, without a length before them. */
+export function encodeDeclareSchedulesRequest(w: Writer, init: DeclareSchedulesRequestInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.schedules !== undefined) {
+    for (const one of init.schedules) {
+      const at = beginMessage(w, 18, schedulesOfDeclareSchedulesRequest);
+      encodePutScheduleRequest(w, one);
+      schedulesOfDeclareSchedulesRequest = endMessage(w, at);
+    }
+  }
+  if (init.force !== undefined && init.force) putBool(w, 24, init.force);
+  if (init.version !== undefined && init.version.length > 0) putStringOrBytes(w, 866, init.version);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.DeclareSchedulesResponse. */
+export class DeclareSchedulesResponseReader extends Reader {
+  inEffect = false;
+  created = 0;
+  updated = 0;
+  deleted = 0;
+  repeatAfterMs = -0;
+  logIndex = -0;
+  logIndexLo = -0;
+  logIndexHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.inEffect = false;
+    this.created = 0;
+    this.updated = 0;
+    this.deleted = 0;
+    this.repeatAfterMs = 0;
+    this.logIndex = 0;
+    this.logIndexLo = 0;
+    this.logIndexHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.inEffect = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.inEffect = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.created = b;
+          } else {
+            this.pos = pos;
+            this.created = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.updated = b;
+          } else {
+            this.pos = pos;
+            this.updated = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.deleted = b;
+          } else {
+            this.pos = pos;
+            this.deleted = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.repeatAfterMs = b;
+          } else {
+            this.pos = pos;
+            this.repeatAfterMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 192: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
+            this.logIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.logIndex = this.hi * 4294967296 + this.lo;
+            this.logIndexLo = this.lo;
+            this.logIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.DeclareSchedulesResponse for the put functions. */
+export const DeclareSchedulesResponseTag = {
+  inEffect: 8,
+  created: 16,
+  updated: 24,
+  deleted: 32,
+  repeatAfterMs: 40,
+  logIndex: 1536,
+} as const;
+
+/** What `encodeDeclareSchedulesResponse` writes. What is absent or zero is not written. */
+export interface DeclareSchedulesResponseInit {
+  inEffect?: boolean;
+  created?: number;
+  updated?: number;
+  deleted?: number;
+  repeatAfterMs?: number;
+  logIndex?: number | bigint;
+}
+
+/** Writes the fields of corvo.v1.DeclareSchedulesResponse, without a length before them. */
+export function encodeDeclareSchedulesResponse(w: Writer, init: DeclareSchedulesResponseInit): void {
+  if (init.inEffect !== undefined && init.inEffect) putBool(w, 8, init.inEffect);
+  if (init.created !== undefined && init.created !== 0) putInt32(w, 16, init.created);
+  if (init.updated !== undefined && init.updated !== 0) putInt32(w, 24, init.updated);
+  if (init.deleted !== undefined && init.deleted !== 0) putInt32(w, 32, init.deleted);
+  if (init.repeatAfterMs !== undefined && init.repeatAfterMs !== 0) putUint32(w, 40, init.repeatAfterMs);
+  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
+}
+
+/** Reads corvo.v1.DeleteScheduleSetRequest. */
+export class DeleteScheduleSetRequestReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  requestIdStart = 0;
+  requestIdEnd = 0;
+  validateOnly = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.requestIdStart = 0;
+    this.requestIdEnd = 0;
+    this.validateOnly = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 110: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestIdEnd !== 0) this.hasUnknown = true;
+          this.requestIdStart = pos;
+          this.requestIdEnd = pos += n;
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.validateOnly = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.validateOnly = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.DeleteScheduleSetRequest for the put functions. */
+export const DeleteScheduleSetRequestTag = {
+  name: 10,
+  requestId: 882,
+  validateOnly: 1520,
+} as const;
+
+/** What `encodeDeleteScheduleSetRequest` writes. What is absent or zero is not written. */
+export interface DeleteScheduleSetRequestInit {
+  name?: string | Uint8Array;
+  requestId?: string | Uint8Array;
+  validateOnly?: boolean;
+}
+
+/** Writes the fields of corvo.v1.DeleteScheduleSetRequest, without a length before them. */
+export function encodeDeleteScheduleSetRequest(w: Writer, init: DeleteScheduleSetRequestInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.DeleteScheduleSetResponse. */
+export class DeleteScheduleSetResponseReader extends Reader {
+  deleted = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.deleted = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.deleted = b;
+          } else {
+            this.pos = pos;
+            this.deleted = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.DeleteScheduleSetResponse for the put functions. */
+export const DeleteScheduleSetResponseTag = {
+  deleted: 8,
+} as const;
+
+/** What `encodeDeleteScheduleSetResponse` writes. What is absent or zero is not written. */
+export interface DeleteScheduleSetResponseInit {
+  deleted?: number;
+}
+
+/** Writes the fields of corvo.v1.DeleteScheduleSetResponse, without a length before them. */
+export function encodeDeleteScheduleSetResponse(w: Writer, init: DeleteScheduleSetResponseInit): void {
+  if (init.deleted !== undefined && init.deleted !== 0) putInt32(w, 8, init.deleted);
 }
 
 /** Reads corvo.v1.DeleteScheduleRequest. */

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/schedule.proto.
  */
 export const file_corvo_v1_schedule: GenFile = /*@__PURE__*/
-  fileDesc("Chdjb3J2by92MS9zY2hlZHVsZS5wcm90bxIIY29ydm8udjEimwMKElB1dFNjaGVkdWxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgRjcm9uGAIgASgJQgyKtRgIWAFg/wGYAQYSGwoIdGltZXpvbmUYAyABKAlCCYq1GAVgQJgBBxItCgNqb2IYBCABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdEIGirUYAlgBEigKB292ZXJsYXAYBSABKA4yFy5jb3J2by52MS5PdmVybGFwUG9saWN5EikKCGNhdGNoX3VwGAYgASgOMhcuY29ydm8udjEuQ2F0Y2hVcFBvbGljeRIXCgZqaXR0ZXIYByABKAlCB4q1GAOYAQoSEwoGcGF1c2VkGAggASgISACIAQESHAoLZGVzY3JpcHRpb24YCSABKAlCB4q1GANggAgSGQoJcHJpbmNpcGFsGG0gASgJQgaKtRgCIAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBQgkKB19wYXVzZWQifwoTUHV0U2NoZWR1bGVSZXNwb25zZRISCgJpZBgBIAEoCUIGirUYAhgBEhYKBG5hbWUYAiABKAlCCIq1GAQYAUACEhgKCHJlcGxhY2VkGAMgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABOgaatRgCCAEiqQUKCFNjaGVkdWxlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhQKAmlkGAIgASgJQgiKtRgEGAFAARIUCgRjcm9uGAMgASgJQgaKtRgCGAESGAoIdGltZXpvbmUYBCABKAlCBoq1GAIYARIlCgNqb2IYBSABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIwCgdvdmVybGFwGAYgASgOMhcuY29ydm8udjEuT3ZlcmxhcFBvbGljeUIGirUYAhgBEjEKCGNhdGNoX3VwGAcgASgOMhcuY29ydm8udjEuQ2F0Y2hVcFBvbGljeUIGirUYAhgBEg4KBmppdHRlchgIIAEoCRIWCgZwYXVzZWQYCSABKAhCBoq1GAIYARITCgtkZXNjcmlwdGlvbhgKIAEoCRI2CgpjcmVhdGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEjYKCnVwZGF0ZWRfYXQYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESLwoLbmV4dF9ydW5fYXQYDSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGxhc3Rfc2xvdF9hdBgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEwoLbGFzdF9qb2JfaWQYDyABKAkSFAoEcnVucxgQIAEoBUIGirUYAhgBEhcKB3NraXBwZWQYESABKAVCBoq1GAIYARIWCgZtaXNzZWQYEiABKAVCBoq1GAIYARI0ChBidWZmZXJlZF9zbG90X2F0GBMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCglwcmluY2lwYWwYFCABKAkiZAoUTGlzdFNjaGVkdWxlc1JlcXVlc3QSDQoFbGltaXQYASABKAUSKQoKcGFnZV90b2tlbhgCIAEoCUIVirUYEZIBDlswLTlhLXpdezEsMTB9EhIKCW1pbl9pbmRleBi/ASABKAQiewoVTGlzdFNjaGVkdWxlc1Jlc3BvbnNlEi0KCXNjaGVkdWxlcxgBIAMoCzISLmNvcnZvLnYxLlNjaGVkdWxlQgaKtRgCGAESFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASI+ChJHZXRTY2hlZHVsZVJlcXVlc3QSFAoEbmFtZRgBIAEoCUIGirUYAkACEhIKCW1pbl9pbmRleBi/ASABKAQiVwoTR2V0U2NoZWR1bGVSZXNwb25zZRIkCghzY2hlZHVsZRgBIAEoCzISLmNvcnZvLnYxLlNjaGVkdWxlEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJvChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIhgKFkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2UibgoUUGF1c2VTY2hlZHVsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIhcKFVBhdXNlU2NoZWR1bGVSZXNwb25zZSJvChVSZXN1bWVTY2hlZHVsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIhgKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2UibAoSUnVuU2NoZWR1bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJkChNSdW5TY2hlZHVsZVJlc3BvbnNlEhYKBmpvYl9pZBgBIAEoCUIGirUYAhgBEhEKCWR1cGxpY2F0ZRgCIAEoCBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAE6Bpq1GAIIASJ8Cg9OZXh0UnVuc1JlcXVlc3QSFAoEbmFtZRgBIAEoCUIGirUYAkACEhUKBGNyb24YAiABKAlCB4q1GAOYAQYSGQoIdGltZXpvbmUYAyABKAlCB4q1GAOYAQcSDQoFY291bnQYBCABKAUSEgoJbWluX2luZGV4GL8BIAEoBCJgChBOZXh0UnVuc1Jlc3BvbnNlEjAKBHJ1bnMYASADKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABKqUBCg1PdmVybGFwUG9saWN5Eh4KGk9WRVJMQVBfUE9MSUNZX1VOU1BFQ0lGSUVEEAASFwoTT1ZFUkxBUF9QT0xJQ1lfU0tJUBABEhgKFE9WRVJMQVBfUE9MSUNZX0FMTE9XEAISHQoZT1ZFUkxBUF9QT0xJQ1lfQlVGRkVSX09ORRADEiIKHk9WRVJMQVBfUE9MSUNZX0NBTkNFTF9QUkVWSU9VUxAEKn0KDUNhdGNoVXBQb2xpY3kSHwobQ0FUQ0hfVVBfUE9MSUNZX1VOU1BFQ0lGSUVEEAASGAoUQ0FUQ0hfVVBfUE9MSUNZX0xBU1QQARIYChRDQVRDSF9VUF9QT0xJQ1lfTk9ORRACEhcKE0NBVENIX1VQX1BPTElDWV9BTEwQAzKjCwoPU2NoZWR1bGVTZXJ2aWNlEsUBCgtQdXRTY2hlZHVsZRIcLmNvcnZvLnYxLlB1dFNjaGVkdWxlUmVxdWVzdBodLmNvcnZvLnYxLlB1dFNjaGVkdWxlUmVzcG9uc2UieZK1GCAIyQESCHJlcGxhY2VkGMgBMg5TQ0hFRFVMRV9FUlJPUqK1GBYKCXNjaGVkdWxlcxIFd3JpdGUYBiACgtPkkwI1OgEqWh06ASoaGC9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfSIRL2FwaS92MS9zY2hlZHVsZXMSmwEKDUxpc3RTY2hlZHVsZXMSHi5jb3J2by52MS5MaXN0U2NoZWR1bGVzUmVxdWVzdBofLmNvcnZvLnYxLkxpc3RTY2hlZHVsZXNSZXNwb25zZSJJkAIBkrUYEDIOU0NIRURVTEVfRVJST1KitRgVCglzY2hlZHVsZXMSBHJlYWQYAyAEgtPkkwITEhEvYXBpL3YxL3NjaGVkdWxlcxKmAQoLR2V0U2NoZWR1bGUSHC5jb3J2by52MS5HZXRTY2hlZHVsZVJlcXVlc3QaHS5jb3J2by52MS5HZXRTY2hlZHVsZVJlc3BvbnNlIlqQAgGStRgQMg5TQ0hFRFVMRV9FUlJPUqK1GBUKCXNjaGVkdWxlcxIEcmVhZBgDIAKC0+STAiRiCHNjaGVkdWxlEhgvYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0SrQEKDkRlbGV0ZVNjaGVkdWxlEh8uY29ydm8udjEuRGVsZXRlU2NoZWR1bGVSZXF1ZXN0GiAuY29ydm8udjEuRGVsZXRlU2NoZWR1bGVSZXNwb25zZSJYkrUYGSoHZGVsZXRlZDIOU0NIRURVTEVfRVJST1KitRgXCglzY2hlZHVsZXMSBmRlbGV0ZRgGIAKC0+STAhoqGC9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfRKxAQoNUGF1c2VTY2hlZHVsZRIeLmNvcnZvLnYxLlBhdXNlU2NoZWR1bGVSZXF1ZXN0Gh8uY29ydm8udjEuUGF1c2VTY2hlZHVsZVJlc3BvbnNlIl+StRgYKgZwYXVzZWQyDlNDSEVEVUxFX0VSUk9SorUYFgoJc2NoZWR1bGVzEgVwYXVzZRgGIAKC0+STAiM6ASoiHi9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfS9wYXVzZRK3AQoOUmVzdW1lU2NoZWR1bGUSHy5jb3J2by52MS5SZXN1bWVTY2hlZHVsZVJlcXVlc3QaIC5jb3J2by52MS5SZXN1bWVTY2hlZHVsZVJlc3BvbnNlImKStRgZKgdyZXN1bWVkMg5TQ0hFRFVMRV9FUlJPUqK1GBcKCXNjaGVkdWxlcxIGcmVzdW1lGAYgAoLT5JMCJDoBKiIfL2FwaS92MS9zY2hlZHVsZXMve25hbWV9L3Jlc3VtZRKyAQoLUnVuU2NoZWR1bGUSHC5jb3J2by52MS5SdW5TY2hlZHVsZVJlcXVlc3QaHS5jb3J2by52MS5SdW5TY2hlZHVsZVJlc3BvbnNlImaStRghCMkBEglkdXBsaWNhdGUYyAEyDlNDSEVEVUxFX0VSUk9SorUYFgoJc2NoZWR1bGVzEgV3cml0ZRgGIAKC0+STAiE6ASoiHC9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfS9ydW4SrQEKCE5leHRSdW5zEhkuY29ydm8udjEuTmV4dFJ1bnNSZXF1ZXN0GhouY29ydm8udjEuTmV4dFJ1bnNSZXNwb25zZSJqkAIBkrUYEDIOU0NIRURVTEVfRVJST1KitRgVCglzY2hlZHVsZXMSBHJlYWQYAyACgtPkkwI0WhMSES9hcGkvdjEvbmV4dC1ydW5zEh0vYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0vbmV4dEIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("Chdjb3J2by92MS9zY2hlZHVsZS5wcm90bxIIY29ydm8udjEisAMKElB1dFNjaGVkdWxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgRjcm9uGAIgASgJQgyKtRgIWAFg/wGYAQYSGwoIdGltZXpvbmUYAyABKAlCCYq1GAVgQJgBBxItCgNqb2IYBCABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdEIGirUYAlgBEigKB292ZXJsYXAYBSABKA4yFy5jb3J2by52MS5PdmVybGFwUG9saWN5EikKCGNhdGNoX3VwGAYgASgOMhcuY29ydm8udjEuQ2F0Y2hVcFBvbGljeRIXCgZqaXR0ZXIYByABKAlCB4q1GAOYAQoSEwoGcGF1c2VkGAggASgISACIAQESHAoLZGVzY3JpcHRpb24YCSABKAlCB4q1GANggAgSEwoDc2V0GGwgASgJQgaKtRgCIAESGQoJcHJpbmNpcGFsGG0gASgJQgaKtRgCIAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBQgkKB19wYXVzZWQifwoTUHV0U2NoZWR1bGVSZXNwb25zZRISCgJpZBgBIAEoCUIGirUYAhgBEhYKBG5hbWUYAiABKAlCCIq1GAQYAUACEhgKCHJlcGxhY2VkGAMgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABOgaatRgCCAEi0wEKF0RlY2xhcmVTY2hlZHVsZXNSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEjgKCXNjaGVkdWxlcxgCIAMoCzIcLmNvcnZvLnYxLlB1dFNjaGVkdWxlUmVxdWVzdEIHirUYA2jIARINCgVmb3JjZRgDIAEoCBIXCgd2ZXJzaW9uGGwgASgJQgaKtRgCIAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIskBChhEZWNsYXJlU2NoZWR1bGVzUmVzcG9uc2USGQoJaW5fZWZmZWN0GAEgASgIQgaKtRgCGAESFwoHY3JlYXRlZBgCIAEoBUIGirUYAhgBEhcKB3VwZGF0ZWQYAyABKAVCBoq1GAIYARIXCgdkZWxldGVkGAQgASgFQgaKtRgCGAESIwoPcmVwZWF0X2FmdGVyX21zGAUgASgNQgqKtRgGGAEyAm1zEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgAToGmrUYAggBInIKGERlbGV0ZVNjaGVkdWxlU2V0UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiPAoZRGVsZXRlU2NoZWR1bGVTZXRSZXNwb25zZRIXCgdkZWxldGVkGAEgASgFQgaKtRgCGAE6Bpq1GAIIASK+BQoIU2NoZWR1bGUSFgoEbmFtZRgBIAEoCUIIirUYBBgBQAISFAoCaWQYAiABKAlCCIq1GAQYAUABEhQKBGNyb24YAyABKAlCBoq1GAIYARIYCgh0aW1lem9uZRgEIAEoCUIGirUYAhgBEiUKA2pvYhgFIAEoCzIYLmNvcnZvLnYxLkVucXVldWVSZXF1ZXN0EjAKB292ZXJsYXAYBiABKA4yFy5jb3J2by52MS5PdmVybGFwUG9saWN5QgaKtRgCGAESMQoIY2F0Y2hfdXAYByABKA4yFy5jb3J2by52MS5DYXRjaFVwUG9saWN5QgaKtRgCGAESDgoGaml0dGVyGAggASgJEhYKBnBhdXNlZBgJIAEoCEIGirUYAhgBEhMKC2Rlc2NyaXB0aW9uGAogASgJEjYKCmNyZWF0ZWRfYXQYCyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESNgoKdXBkYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIvCgtuZXh0X3J1bl9hdBgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zbG90X2F0GA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBITCgtsYXN0X2pvYl9pZBgPIAEoCRIUCgRydW5zGBAgASgFQgaKtRgCGAESFwoHc2tpcHBlZBgRIAEoBUIGirUYAhgBEhYKBm1pc3NlZBgSIAEoBUIGirUYAhgBEjQKEGJ1ZmZlcmVkX3Nsb3RfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCXByaW5jaXBhbBgUIAEoCRITCgNzZXQYFSABKAlCBoq1GAJAAiJkChRMaXN0U2NoZWR1bGVzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRIpCgpwYWdlX3Rva2VuGAIgASgJQhWKtRgRkgEOWzAtOWEtel17MSwxMH0SEgoJbWluX2luZGV4GL8BIAEoBCJ7ChVMaXN0U2NoZWR1bGVzUmVzcG9uc2USLQoJc2NoZWR1bGVzGAEgAygLMhIuY29ydm8udjEuU2NoZWR1bGVCBoq1GAIYARIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIj4KEkdldFNjaGVkdWxlUmVxdWVzdBIUCgRuYW1lGAEgASgJQgaKtRgCQAISEgoJbWluX2luZGV4GL8BIAEoBCJXChNHZXRTY2hlZHVsZVJlc3BvbnNlEiQKCHNjaGVkdWxlGAEgASgLMhIuY29ydm8udjEuU2NoZWR1bGUSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIm8KFURlbGV0ZVNjaGVkdWxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiGAoWRGVsZXRlU2NoZWR1bGVSZXNwb25zZSJuChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiFwoVUGF1c2VTY2hlZHVsZVJlc3BvbnNlIm8KFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiGAoWUmVzdW1lU2NoZWR1bGVSZXNwb25zZSJsChJSdW5TY2hlZHVsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBImQKE1J1blNjaGVkdWxlUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESEQoJZHVwbGljYXRlGAIgASgIEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgAToGmrUYAggBInwKD05leHRSdW5zUmVxdWVzdBIUCgRuYW1lGAEgASgJQgaKtRgCQAISFQoEY3JvbhgCIAEoCUIHirUYA5gBBhIZCgh0aW1lem9uZRgDIAEoCUIHirUYA5gBBxINCgVjb3VudBgEIAEoBRISCgltaW5faW5kZXgYvwEgASgEImAKEE5leHRSdW5zUmVzcG9uc2USMAoEcnVucxgBIAMoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEqpQEKDU92ZXJsYXBQb2xpY3kSHgoaT1ZFUkxBUF9QT0xJQ1lfVU5TUEVDSUZJRUQQABIXChNPVkVSTEFQX1BPTElDWV9TS0lQEAESGAoUT1ZFUkxBUF9QT0xJQ1lfQUxMT1cQAhIdChlPVkVSTEFQX1BPTElDWV9CVUZGRVJfT05FEAMSIgoeT1ZFUkxBUF9QT0xJQ1lfQ0FOQ0VMX1BSRVZJT1VTEAQqfQoNQ2F0Y2hVcFBvbGljeRIfChtDQVRDSF9VUF9QT0xJQ1lfVU5TUEVDSUZJRUQQABIYChRDQVRDSF9VUF9QT0xJQ1lfTEFTVBABEhgKFENBVENIX1VQX1BPTElDWV9OT05FEAISFwoTQ0FUQ0hfVVBfUE9MSUNZX0FMTBADMqQOCg9TY2hlZHVsZVNlcnZpY2USxwEKC1B1dFNjaGVkdWxlEhwuY29ydm8udjEuUHV0U2NoZWR1bGVSZXF1ZXN0Gh0uY29ydm8udjEuUHV0U2NoZWR1bGVSZXNwb25zZSJ7krUYIAjJARIIcmVwbGFjZWQYyAEyDlNDSEVEVUxFX0VSUk9SorUYGAoJc2NoZWR1bGVzEgV3cml0ZRgGIAJAAYLT5JMCNToBKlodOgEqGhgvYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0iES9hcGkvdjEvc2NoZWR1bGVzErYBChBEZWNsYXJlU2NoZWR1bGVzEiEuY29ydm8udjEuRGVjbGFyZVNjaGVkdWxlc1JlcXVlc3QaIi5jb3J2by52MS5EZWNsYXJlU2NoZWR1bGVzUmVzcG9uc2UiW5K1GBAyDlNDSEVEVUxFX0VSUk9SorUYHAoNc2NoZWR1bGUtc2V0cxIFd3JpdGUYBiACQAGC0+STAiE6ASoaHC9hcGkvdjEvc2NoZWR1bGUtc2V0cy97bmFtZX0StQEKEURlbGV0ZVNjaGVkdWxlU2V0EiIuY29ydm8udjEuRGVsZXRlU2NoZWR1bGVTZXRSZXF1ZXN0GiMuY29ydm8udjEuRGVsZXRlU2NoZWR1bGVTZXRSZXNwb25zZSJXkrUYEDIOU0NIRURVTEVfRVJST1KitRgbCg1zY2hlZHVsZS1zZXRzEgZkZWxldGUYBiACgtPkkwIeKhwvYXBpL3YxL3NjaGVkdWxlLXNldHMve25hbWV9Ep0BCg1MaXN0U2NoZWR1bGVzEh4uY29ydm8udjEuTGlzdFNjaGVkdWxlc1JlcXVlc3QaHy5jb3J2by52MS5MaXN0U2NoZWR1bGVzUmVzcG9uc2UiS5ACAZK1GBAyDlNDSEVEVUxFX0VSUk9SorUYFwoJc2NoZWR1bGVzEgRyZWFkGAMgBEABgtPkkwITEhEvYXBpL3YxL3NjaGVkdWxlcxKoAQoLR2V0U2NoZWR1bGUSHC5jb3J2by52MS5HZXRTY2hlZHVsZVJlcXVlc3QaHS5jb3J2by52MS5HZXRTY2hlZHVsZVJlc3BvbnNlIlyQAgGStRgQMg5TQ0hFRFVMRV9FUlJPUqK1GBcKCXNjaGVkdWxlcxIEcmVhZBgDIAJAAYLT5JMCJGIIc2NoZWR1bGUSGC9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfRKvAQoORGVsZXRlU2NoZWR1bGUSHy5jb3J2by52MS5EZWxldGVTY2hlZHVsZVJlcXVlc3QaIC5jb3J2by52MS5EZWxldGVTY2hlZHVsZVJlc3BvbnNlIlqStRgZKgdkZWxldGVkMg5TQ0hFRFVMRV9FUlJPUqK1GBkKCXNjaGVkdWxlcxIGZGVsZXRlGAYgAkABgtPkkwIaKhgvYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0SswEKDVBhdXNlU2NoZWR1bGUSHi5jb3J2by52MS5QYXVzZVNjaGVkdWxlUmVxdWVzdBofLmNvcnZvLnYxLlBhdXNlU2NoZWR1bGVSZXNwb25zZSJhkrUYGCoGcGF1c2VkMg5TQ0hFRFVMRV9FUlJPUqK1GBgKCXNjaGVkdWxlcxIFcGF1c2UYBiACQAGC0+STAiM6ASoiHi9hcGkvdjEvc2NoZWR1bGVzL3tuYW1lfS9wYXVzZRK5AQoOUmVzdW1lU2NoZWR1bGUSHy5jb3J2by52MS5SZXN1bWVTY2hlZHVsZVJlcXVlc3QaIC5jb3J2by52MS5SZXN1bWVTY2hlZHVsZVJlc3BvbnNlImSStRgZKgdyZXN1bWVkMg5TQ0hFRFVMRV9FUlJPUqK1GBkKCXNjaGVkdWxlcxIGcmVzdW1lGAYgAkABgtPkkwIkOgEqIh8vYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0vcmVzdW1lErQBCgtSdW5TY2hlZHVsZRIcLmNvcnZvLnYxLlJ1blNjaGVkdWxlUmVxdWVzdBodLmNvcnZvLnYxLlJ1blNjaGVkdWxlUmVzcG9uc2UiaJK1GCEIyQESCWR1cGxpY2F0ZRjIATIOU0NIRURVTEVfRVJST1KitRgYCglzY2hlZHVsZXMSBXdyaXRlGAYgAkABgtPkkwIhOgEqIhwvYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0vcnVuEq8BCghOZXh0UnVucxIZLmNvcnZvLnYxLk5leHRSdW5zUmVxdWVzdBoaLmNvcnZvLnYxLk5leHRSdW5zUmVzcG9uc2UibJACAZK1GBAyDlNDSEVEVUxFX0VSUk9SorUYFwoJc2NoZWR1bGVzEgRyZWFkGAMgAkABgtPkkwI0WhMSES9hcGkvdjEvbmV4dC1ydW5zEh0vYXBpL3YxL3NjaGVkdWxlcy97bmFtZX0vbmV4dEIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A schedule to create or to replace.
@@ -97,6 +97,13 @@ export type PutScheduleRequest = Message<"corvo.v1.PutScheduleRequest"> & {
   description: string;
 
   /**
+   * The set that declares the schedule. Set by the server; values of callers are ignored.
+   *
+   * @generated from field: string set = 108;
+   */
+  set: string;
+
+  /**
    * Principal that made this call. Set by the server; values of callers are ignored.
    *
    * @generated from field: string principal = 109;
@@ -167,6 +174,179 @@ export type PutScheduleResponse = Message<"corvo.v1.PutScheduleResponse"> & {
  */
 export const PutScheduleResponseSchema: GenMessage<PutScheduleResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_schedule, 1);
+
+/**
+ * All schedules of one set.
+ *
+ * @generated from message corvo.v1.DeclareSchedulesRequest
+ */
+export type DeclareSchedulesRequest = Message<"corvo.v1.DeclareSchedulesRequest"> & {
+  /**
+   * Name of the set, 1 to 255 bytes. Usually the name of the application. Required.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Up to 200 schedules with different names, in any order. They must not have `request_id` or `validate_only`. An
+   * existing schedule with one of these names joins the set, unless it belongs to another set, which is an error.
+   * Empty: the set has no schedules.
+   *
+   * @generated from field: repeated corvo.v1.PutScheduleRequest schedules = 2;
+   */
+  schedules: PutScheduleRequest[];
+
+  /**
+   * True: this version counts as the newest and takes effect at once. Use it in a deploy script that declares the set
+   * only once. Default: false.
+   *
+   * @generated from field: bool force = 3;
+   */
+  force: boolean;
+
+  /**
+   * Digest that identifies this version of the set. Set by the server; values of callers are ignored.
+   *
+   * @generated from field: string version = 108;
+   */
+  version: string;
+
+  /**
+   * Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+   * false.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.DeclareSchedulesRequest.
+ * Use `create(DeclareSchedulesRequestSchema)` to create a new message.
+ */
+export const DeclareSchedulesRequestSchema: GenMessage<DeclareSchedulesRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_schedule, 2);
+
+/**
+ * Result of DeclareSchedules.
+ *
+ * @generated from message corvo.v1.DeclareSchedulesResponse
+ */
+export type DeclareSchedulesResponse = Message<"corvo.v1.DeclareSchedulesResponse"> & {
+  /**
+   * True: the declared version is in effect. False: a newer version is, and no schedule was changed.
+   *
+   * @generated from field: bool in_effect = 1;
+   */
+  inEffect: boolean;
+
+  /**
+   * Number of schedules that this call created.
+   *
+   * @generated from field: int32 created = 2;
+   */
+  created: number;
+
+  /**
+   * Number of schedules that this call changed.
+   *
+   * @generated from field: int32 updated = 3;
+   */
+  updated: number;
+
+  /**
+   * Number of schedules that this call deleted.
+   *
+   * @generated from field: int32 deleted = 4;
+   */
+  deleted: number;
+
+  /**
+   * How long a running worker waits before it declares the set again, in milliseconds.
+   *
+   * @generated from field: uint32 repeat_after_ms = 5;
+   */
+  repeatAfterMs: number;
+
+  /**
+   * Log index at which the request was executed.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.DeclareSchedulesResponse.
+ * Use `create(DeclareSchedulesResponseSchema)` to create a new message.
+ */
+export const DeclareSchedulesResponseSchema: GenMessage<DeclareSchedulesResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_schedule, 3);
+
+/**
+ * Identifies the set.
+ *
+ * @generated from message corvo.v1.DeleteScheduleSetRequest
+ */
+export type DeleteScheduleSetRequest = Message<"corvo.v1.DeleteScheduleSetRequest"> & {
+  /**
+   * Its name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+   * false.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.DeleteScheduleSetRequest.
+ * Use `create(DeleteScheduleSetRequestSchema)` to create a new message.
+ */
+export const DeleteScheduleSetRequestSchema: GenMessage<DeleteScheduleSetRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_schedule, 4);
+
+/**
+ * Result of DeleteScheduleSet.
+ *
+ * @generated from message corvo.v1.DeleteScheduleSetResponse
+ */
+export type DeleteScheduleSetResponse = Message<"corvo.v1.DeleteScheduleSetResponse"> & {
+  /**
+   * Number of schedules that were deleted.
+   *
+   * @generated from field: int32 deleted = 1;
+   */
+  deleted: number;
+};
+
+/**
+ * Describes the message corvo.v1.DeleteScheduleSetResponse.
+ * Use `create(DeleteScheduleSetResponseSchema)` to create a new message.
+ */
+export const DeleteScheduleSetResponseSchema: GenMessage<DeleteScheduleSetResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_schedule, 5);
 
 /**
  * A schedule with its state.
@@ -314,6 +494,14 @@ export type Schedule = Message<"corvo.v1.Schedule"> & {
    * @generated from field: string principal = 20;
    */
   principal: string;
+
+  /**
+   * The set that declares this schedule (DeclareSchedules). Such a schedule can be paused, resumed and run by hand, but
+   * only a declaration changes or deletes it. Empty: none.
+   *
+   * @generated from field: string set = 21;
+   */
+  set: string;
 };
 
 /**
@@ -321,7 +509,7 @@ export type Schedule = Message<"corvo.v1.Schedule"> & {
  * Use `create(ScheduleSchema)` to create a new message.
  */
 export const ScheduleSchema: GenMessage<Schedule> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 2);
+  messageDesc(file_corvo_v1_schedule, 6);
 
 /**
  * Selects a page of schedules.
@@ -356,7 +544,7 @@ export type ListSchedulesRequest = Message<"corvo.v1.ListSchedulesRequest"> & {
  * Use `create(ListSchedulesRequestSchema)` to create a new message.
  */
 export const ListSchedulesRequestSchema: GenMessage<ListSchedulesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 3);
+  messageDesc(file_corvo_v1_schedule, 7);
 
 /**
  * A page of schedules.
@@ -391,7 +579,7 @@ export type ListSchedulesResponse = Message<"corvo.v1.ListSchedulesResponse"> & 
  * Use `create(ListSchedulesResponseSchema)` to create a new message.
  */
 export const ListSchedulesResponseSchema: GenMessage<ListSchedulesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 4);
+  messageDesc(file_corvo_v1_schedule, 8);
 
 /**
  * Identifies the schedule.
@@ -419,7 +607,7 @@ export type GetScheduleRequest = Message<"corvo.v1.GetScheduleRequest"> & {
  * Use `create(GetScheduleRequestSchema)` to create a new message.
  */
 export const GetScheduleRequestSchema: GenMessage<GetScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 5);
+  messageDesc(file_corvo_v1_schedule, 9);
 
 /**
  * The schedule.
@@ -447,7 +635,7 @@ export type GetScheduleResponse = Message<"corvo.v1.GetScheduleResponse"> & {
  * Use `create(GetScheduleResponseSchema)` to create a new message.
  */
 export const GetScheduleResponseSchema: GenMessage<GetScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 6);
+  messageDesc(file_corvo_v1_schedule, 10);
 
 /**
  * Identifies the schedule.
@@ -483,7 +671,7 @@ export type DeleteScheduleRequest = Message<"corvo.v1.DeleteScheduleRequest"> & 
  * Use `create(DeleteScheduleRequestSchema)` to create a new message.
  */
 export const DeleteScheduleRequestSchema: GenMessage<DeleteScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 7);
+  messageDesc(file_corvo_v1_schedule, 11);
 
 /**
  * Response of DeleteSchedule.
@@ -498,7 +686,7 @@ export type DeleteScheduleResponse = Message<"corvo.v1.DeleteScheduleResponse"> 
  * Use `create(DeleteScheduleResponseSchema)` to create a new message.
  */
 export const DeleteScheduleResponseSchema: GenMessage<DeleteScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 8);
+  messageDesc(file_corvo_v1_schedule, 12);
 
 /**
  * Identifies the schedule.
@@ -534,7 +722,7 @@ export type PauseScheduleRequest = Message<"corvo.v1.PauseScheduleRequest"> & {
  * Use `create(PauseScheduleRequestSchema)` to create a new message.
  */
 export const PauseScheduleRequestSchema: GenMessage<PauseScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 9);
+  messageDesc(file_corvo_v1_schedule, 13);
 
 /**
  * Response of PauseSchedule.
@@ -549,7 +737,7 @@ export type PauseScheduleResponse = Message<"corvo.v1.PauseScheduleResponse"> & 
  * Use `create(PauseScheduleResponseSchema)` to create a new message.
  */
 export const PauseScheduleResponseSchema: GenMessage<PauseScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 10);
+  messageDesc(file_corvo_v1_schedule, 14);
 
 /**
  * Identifies the schedule.
@@ -585,7 +773,7 @@ export type ResumeScheduleRequest = Message<"corvo.v1.ResumeScheduleRequest"> & 
  * Use `create(ResumeScheduleRequestSchema)` to create a new message.
  */
 export const ResumeScheduleRequestSchema: GenMessage<ResumeScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 11);
+  messageDesc(file_corvo_v1_schedule, 15);
 
 /**
  * Response of ResumeSchedule.
@@ -600,7 +788,7 @@ export type ResumeScheduleResponse = Message<"corvo.v1.ResumeScheduleResponse"> 
  * Use `create(ResumeScheduleResponseSchema)` to create a new message.
  */
 export const ResumeScheduleResponseSchema: GenMessage<ResumeScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 12);
+  messageDesc(file_corvo_v1_schedule, 16);
 
 /**
  * Identifies the schedule.
@@ -636,7 +824,7 @@ export type RunScheduleRequest = Message<"corvo.v1.RunScheduleRequest"> & {
  * Use `create(RunScheduleRequestSchema)` to create a new message.
  */
 export const RunScheduleRequestSchema: GenMessage<RunScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 13);
+  messageDesc(file_corvo_v1_schedule, 17);
 
 /**
  * The job.
@@ -671,7 +859,7 @@ export type RunScheduleResponse = Message<"corvo.v1.RunScheduleResponse"> & {
  * Use `create(RunScheduleResponseSchema)` to create a new message.
  */
 export const RunScheduleResponseSchema: GenMessage<RunScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 14);
+  messageDesc(file_corvo_v1_schedule, 18);
 
 /**
  * Selects the slots to compute.
@@ -720,7 +908,7 @@ export type NextRunsRequest = Message<"corvo.v1.NextRunsRequest"> & {
  * Use `create(NextRunsRequestSchema)` to create a new message.
  */
 export const NextRunsRequestSchema: GenMessage<NextRunsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 15);
+  messageDesc(file_corvo_v1_schedule, 19);
 
 /**
  * Slots, without jitter.
@@ -748,7 +936,7 @@ export type NextRunsResponse = Message<"corvo.v1.NextRunsResponse"> & {
  * Use `create(NextRunsResponseSchema)` to create a new message.
  */
 export const NextRunsResponseSchema: GenMessage<NextRunsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_schedule, 16);
+  messageDesc(file_corvo_v1_schedule, 20);
 
 /**
  * What happens at a slot while the job of the previous slot is not finished.
@@ -861,6 +1049,32 @@ export const ScheduleService: GenService<{
     methodKind: "unary";
     input: typeof PutScheduleRequestSchema;
     output: typeof PutScheduleResponseSchema;
+  },
+  /**
+   * Declares all schedules of a named set. The server creates or updates them, and deletes the other schedules of the
+   * set, all in one step. Workers call this when they start, and again after each `repeat_after_ms`.
+   *
+   * Each distinct list of schedules is a version of the set. During a rolling deploy, the version that the server saw
+   * first most recently is in effect. An older version takes over again, as after a rollback, when it has been declared
+   * for a minute during which the version in effect was not. Schedules keep running when nobody declares them.
+   *
+   * @generated from rpc corvo.v1.ScheduleService.DeclareSchedules
+   */
+  declareSchedules: {
+    methodKind: "unary";
+    input: typeof DeclareSchedulesRequestSchema;
+    output: typeof DeclareSchedulesResponseSchema;
+  },
+  /**
+   * Deletes a set with all its schedules, for example after its application was retired. Jobs that they added stay. A
+   * worker that still declares the set creates it again.
+   *
+   * @generated from rpc corvo.v1.ScheduleService.DeleteScheduleSet
+   */
+  deleteScheduleSet: {
+    methodKind: "unary";
+    input: typeof DeleteScheduleSetRequestSchema;
+    output: typeof DeleteScheduleSetResponseSchema;
   },
   /**
    * Returns the schedules in the order of their creation.

@@ -424,6 +424,9 @@ export class ChainStepReader extends Reader {
   queueEnd = 0;
   payloadJsonStart = 0;
   payloadJsonEnd = 0;
+  optionsStart = 0;
+  optionsEnd = 0;
+  hasOptions = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -434,6 +437,9 @@ export class ChainStepReader extends Reader {
     this.queueEnd = 0;
     this.payloadJsonStart = 0;
     this.payloadJsonEnd = 0;
+    this.optionsStart = 0;
+    this.optionsEnd = 0;
+    this.hasOptions = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -448,6 +454,7 @@ export class ChainStepReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -488,6 +495,31 @@ export class ChainStepReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.optionsEnd !== 0) this.hasUnknown = true;
+          this.optionsStart = pos;
+          this.optionsEnd = pos += n;
+          this.hasOptions = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -497,18 +529,395 @@ export class ChainStepReader extends Reader {
 export const ChainStepTag = {
   queue: 10,
   payloadJson: 18,
+  options: 802,
 } as const;
 
 /** What `encodeChainStep` writes. What is absent or zero is not written. */
 export interface ChainStepInit {
   queue?: string | Uint8Array;
   payloadJson?: string | Uint8Array;
+  options?: JobOptionsInit;
 }
 
+let optionsOfChainStep = 0;
 /** Writes the fields of corvo.v1.ChainStep, without a length before them. */
 export function encodeChainStep(w: Writer, init: ChainStepInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
   if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 18, init.payloadJson);
+  if (init.options !== undefined) {
+    const at = beginMessage(w, 802, optionsOfChainStep);
+    encodeJobOptions(w, init.options);
+    optionsOfChainStep = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.v1.JobOptions. */
+export class JobOptionsReader extends Reader {
+  agentStart = 0;
+  agentEnd = 0;
+  hasAgent = false;
+  priorityStart = 0;
+  priorityEnd = 0;
+  maxRetries = 0;
+  hasMaxRetries = false;
+  retryBackoffStart = 0;
+  retryBackoffEnd = 0;
+  retryBaseDelayStart = 0;
+  retryBaseDelayEnd = 0;
+  retryMaxDelayStart = 0;
+  retryMaxDelayEnd = 0;
+  expireAfterStart = 0;
+  expireAfterEnd = 0;
+  tagsJsonStart = 0;
+  tagsJsonEnd = 0;
+  expireAfterMs = -0;
+  expireAfterMsLo = -0;
+  expireAfterMsHi = -0;
+  retryBaseDelayMs = -0;
+  retryBaseDelayMsLo = -0;
+  retryBaseDelayMsHi = -0;
+  retryMaxDelayMs = -0;
+  retryMaxDelayMsLo = -0;
+  retryMaxDelayMsHi = -0;
+  delayMs = -0;
+  delayMsLo = -0;
+  delayMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.agentStart = 0;
+    this.agentEnd = 0;
+    this.hasAgent = false;
+    this.priorityStart = 0;
+    this.priorityEnd = 0;
+    this.maxRetries = 0;
+    this.hasMaxRetries = false;
+    this.retryBackoffStart = 0;
+    this.retryBackoffEnd = 0;
+    this.retryBaseDelayStart = 0;
+    this.retryBaseDelayEnd = 0;
+    this.retryMaxDelayStart = 0;
+    this.retryMaxDelayEnd = 0;
+    this.expireAfterStart = 0;
+    this.expireAfterEnd = 0;
+    this.tagsJsonStart = 0;
+    this.tagsJsonEnd = 0;
+    this.expireAfterMs = 0;
+    this.expireAfterMsLo = 0;
+    this.expireAfterMsHi = 0;
+    this.retryBaseDelayMs = 0;
+    this.retryBaseDelayMsLo = 0;
+    this.retryBaseDelayMsHi = 0;
+    this.retryMaxDelayMs = 0;
+    this.retryMaxDelayMsLo = 0;
+    this.retryMaxDelayMsHi = 0;
+    this.delayMs = 0;
+    this.delayMsLo = 0;
+    this.delayMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.agentEnd !== 0) this.hasUnknown = true;
+          this.agentStart = pos;
+          this.agentEnd = pos += n;
+          this.hasAgent = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.priorityEnd !== 0) this.hasUnknown = true;
+          this.priorityStart = pos;
+          this.priorityEnd = pos += n;
+          break;
+        }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxRetries = b;
+          } else {
+            this.pos = pos;
+            this.maxRetries = this.varint32() | 0;
+            pos = this.pos;
+          }
+          this.hasMaxRetries = true;
+          break;
+        }
+        case 104: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryBackoffEnd !== 0) this.hasUnknown = true;
+          this.retryBackoffStart = pos;
+          this.retryBackoffEnd = pos += n;
+          break;
+        }
+        case 105: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryBaseDelayEnd !== 0) this.hasUnknown = true;
+          this.retryBaseDelayStart = pos;
+          this.retryBaseDelayEnd = pos += n;
+          break;
+        }
+        case 106: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retryMaxDelayEnd !== 0) this.hasUnknown = true;
+          this.retryMaxDelayStart = pos;
+          this.retryMaxDelayEnd = pos += n;
+          break;
+        }
+        case 108: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.expireAfterEnd !== 0) this.hasUnknown = true;
+          this.expireAfterStart = pos;
+          this.expireAfterEnd = pos += n;
+          break;
+        }
+        case 109: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.tagsJsonEnd !== 0) this.hasUnknown = true;
+          this.tagsJsonStart = pos;
+          this.tagsJsonEnd = pos += n;
+          break;
+        }
+        case 113: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expireAfterMs = this.expireAfterMsLo = short >> 2;
+            this.expireAfterMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.expireAfterMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.expireAfterMsLo = this.lo;
+            this.expireAfterMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 114: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryBaseDelayMs = this.retryBaseDelayMsLo = short >> 2;
+            this.retryBaseDelayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryBaseDelayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryBaseDelayMsLo = this.lo;
+            this.retryBaseDelayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 115: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryMaxDelayMs = this.retryMaxDelayMsLo = short >> 2;
+            this.retryMaxDelayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryMaxDelayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryMaxDelayMsLo = this.lo;
+            this.retryMaxDelayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 122: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delayMs = this.delayMsLo = short >> 2;
+            this.delayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.delayMsLo = this.lo;
+            this.delayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.JobOptions for the put functions. */
+export const JobOptionsTag = {
+  agent: 26,
+  priority: 802,
+  maxRetries: 824,
+  retryBackoff: 834,
+  retryBaseDelay: 842,
+  retryMaxDelay: 850,
+  expireAfter: 866,
+  tagsJson: 874,
+  expireAfterMs: 904,
+  retryBaseDelayMs: 912,
+  retryMaxDelayMs: 920,
+  delayMs: 976,
+} as const;
+
+/** What `encodeJobOptions` writes. What is absent or zero is not written. */
+export interface JobOptionsInit {
+  agent?: AgentConfigInit;
+  priority?: string | Uint8Array;
+  maxRetries?: number;
+  retryBackoff?: string | Uint8Array;
+  retryBaseDelay?: string | Uint8Array;
+  retryMaxDelay?: string | Uint8Array;
+  expireAfter?: string | Uint8Array;
+  tagsJson?: string | Uint8Array;
+  expireAfterMs?: number | bigint;
+  retryBaseDelayMs?: number | bigint;
+  retryMaxDelayMs?: number | bigint;
+  delayMs?: number | bigint;
+}
+
+let agentOfJobOptions = 0;
+/** Writes the fields of corvo.v1.JobOptions, without a length before them. */
+export function encodeJobOptions(w: Writer, init: JobOptionsInit): void {
+  if (init.agent !== undefined) {
+    const at = beginMessage(w, 26, agentOfJobOptions);
+    encodeAgentConfig(w, init.agent);
+    agentOfJobOptions = endMessage(w, at);
+  }
+  if (init.priority !== undefined && init.priority.length > 0) putStringOrBytes(w, 802, init.priority);
+  if (init.maxRetries !== undefined) putInt32(w, 824, init.maxRetries);
+  if (init.retryBackoff !== undefined && init.retryBackoff.length > 0) putStringOrBytes(w, 834, init.retryBackoff);
+  if (init.retryBaseDelay !== undefined && init.retryBaseDelay.length > 0) putStringOrBytes(w, 842, init.retryBaseDelay);
+  if (init.retryMaxDelay !== undefined && init.retryMaxDelay.length > 0) putStringOrBytes(w, 850, init.retryMaxDelay);
+  if (init.expireAfter !== undefined && init.expireAfter.length > 0) putStringOrBytes(w, 866, init.expireAfter);
+  if (init.tagsJson !== undefined && init.tagsJson.length > 0) putStringOrBytes(w, 874, init.tagsJson);
+  if (init.expireAfterMs !== undefined && init.expireAfterMs != 0) putInt64OrBigInt(w, 904, init.expireAfterMs);
+  if (init.retryBaseDelayMs !== undefined && init.retryBaseDelayMs != 0) putInt64OrBigInt(w, 912, init.retryBaseDelayMs);
+  if (init.retryMaxDelayMs !== undefined && init.retryMaxDelayMs != 0) putInt64OrBigInt(w, 920, init.retryMaxDelayMs);
+  if (init.delayMs !== undefined && init.delayMs != 0) putInt64OrBigInt(w, 976, init.delayMs);
 }
 
 /** Reads corvo.v1.EnqueueRequest. */
@@ -1973,6 +2382,9 @@ export class BatchCallbackReader extends Reader {
   callbackQueueEnd = 0;
   callbackPayloadJsonStart = 0;
   callbackPayloadJsonEnd = 0;
+  callbackOptionsStart = 0;
+  callbackOptionsEnd = 0;
+  hasCallbackOptions = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1983,6 +2395,9 @@ export class BatchCallbackReader extends Reader {
     this.callbackQueueEnd = 0;
     this.callbackPayloadJsonStart = 0;
     this.callbackPayloadJsonEnd = 0;
+    this.callbackOptionsStart = 0;
+    this.callbackOptionsEnd = 0;
+    this.hasCallbackOptions = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1997,6 +2412,7 @@ export class BatchCallbackReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -2037,6 +2453,31 @@ export class BatchCallbackReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 100: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOptionsEnd !== 0) this.hasUnknown = true;
+          this.callbackOptionsStart = pos;
+          this.callbackOptionsEnd = pos += n;
+          this.hasCallbackOptions = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -2046,18 +2487,26 @@ export class BatchCallbackReader extends Reader {
 export const BatchCallbackTag = {
   callbackQueue: 10,
   callbackPayloadJson: 18,
+  callbackOptions: 802,
 } as const;
 
 /** What `encodeBatchCallback` writes. What is absent or zero is not written. */
 export interface BatchCallbackInit {
   callbackQueue?: string | Uint8Array;
   callbackPayloadJson?: string | Uint8Array;
+  callbackOptions?: JobOptionsInit;
 }
 
+let callbackOptionsOfBatchCallback = 0;
 /** Writes the fields of corvo.v1.BatchCallback, without a length before them. */
 export function encodeBatchCallback(w: Writer, init: BatchCallbackInit): void {
   if (init.callbackQueue !== undefined && init.callbackQueue.length > 0) putStringOrBytes(w, 10, init.callbackQueue);
   if (init.callbackPayloadJson !== undefined && init.callbackPayloadJson.length > 0) putStringOrBytes(w, 18, init.callbackPayloadJson);
+  if (init.callbackOptions !== undefined) {
+    const at = beginMessage(w, 802, callbackOptionsOfBatchCallback);
+    encodeJobOptions(w, init.callbackOptions);
+    callbackOptionsOfBatchCallback = endMessage(w, at);
+  }
 }
 
 /** Reads corvo.v1.EnqueueBatchResponse. */
@@ -2994,6 +3443,8 @@ export class FetchBatchRequestReader extends Reader {
   hostnameEnd = 0;
   leaseDuration = 0;
   count = 0;
+  freeSlots = -0;
+  hasFreeSlots = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -3010,6 +3461,8 @@ export class FetchBatchRequestReader extends Reader {
     this.hostnameEnd = 0;
     this.leaseDuration = 0;
     this.count = 0;
+    this.freeSlots = 0;
+    this.hasFreeSlots = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -3123,6 +3576,22 @@ export class FetchBatchRequestReader extends Reader {
       }
       } else {
       switch (tag >>> 3) {
+        case 101: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.freeSlots = b;
+          } else {
+            this.pos = pos;
+            this.freeSlots = this.varint32();
+            pos = this.pos;
+          }
+          this.hasFreeSlots = true;
+          break;
+        }
         case 110: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -3143,8 +3612,8 @@ export class FetchBatchRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3173,6 +3642,7 @@ export const FetchBatchRequestTag = {
   hostname: 26,
   leaseDuration: 32,
   count: 40,
+  freeSlots: 808,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -3184,6 +3654,7 @@ export interface FetchBatchRequestInit {
   hostname?: string | Uint8Array;
   leaseDuration?: number;
   count?: number;
+  freeSlots?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -3195,6 +3666,7 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
   if (init.hostname !== undefined && init.hostname.length > 0) putStringOrBytes(w, 26, init.hostname);
   if (init.leaseDuration !== undefined && init.leaseDuration !== 0) putInt32(w, 32, init.leaseDuration);
   if (init.count !== undefined && init.count !== 0) putInt32(w, 40, init.count);
+  if (init.freeSlots !== undefined) putUint32(w, 808, init.freeSlots);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
@@ -3225,6 +3697,7 @@ export class FetchBatchJobReader extends Reader {
   releases = -0;
   traceparentStart = 0;
   traceparentEnd = 0;
+  startNow = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3255,6 +3728,7 @@ export class FetchBatchJobReader extends Reader {
     this.releases = 0;
     this.traceparentStart = 0;
     this.traceparentEnd = 0;
+    this.startNow = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3501,6 +3975,22 @@ export class FetchBatchJobReader extends Reader {
           this.traceparentEnd = pos += n;
           break;
         }
+        case 136: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.startNow = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.startNow = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3525,6 +4015,7 @@ export const FetchBatchJobTag = {
   revisionNote: 962,
   releases: 968,
   traceparent: 1026,
+  startNow: 1088,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -3542,6 +4033,7 @@ export interface FetchBatchJobInit {
   revisionNote?: string | Uint8Array;
   releases?: number;
   traceparent?: string | Uint8Array;
+  startNow?: boolean;
 }
 
 let agentOfFetchBatchJob = 0;
@@ -3564,6 +4056,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 962, init.revisionNote);
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 968, init.releases);
   if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
+  if (init.startNow !== undefined && init.startNow) putBool(w, 1088, init.startNow);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -4559,6 +5052,9 @@ export class AckBatchItemReader extends Reader {
   holdReasonEnd = 0;
   stepStatusStart = 0;
   stepStatusEnd = 0;
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4586,6 +5082,7 @@ export class AckBatchItemReader extends Reader {
     this.holdReasonEnd = 0;
     this.stepStatusStart = 0;
     this.stepStatusEnd = 0;
+    this.artifactsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4787,6 +5284,28 @@ export class AckBatchItemReader extends Reader {
           this.stepStatusEnd = pos += n;
           break;
         }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4808,6 +5327,7 @@ export const AckBatchItemTag = {
   agentStatus: 970,
   holdReason: 978,
   stepStatus: 1042,
+  artifacts: 1202,
 } as const;
 
 /** What `encodeAckBatchItem` writes. What is absent or zero is not written. */
@@ -4822,9 +5342,11 @@ export interface AckBatchItemInit {
   agentStatus?: string | Uint8Array;
   holdReason?: string | Uint8Array;
   stepStatus?: string | Uint8Array;
+  artifacts?: readonly JobArtifactInit[];
 }
 
 let usageOfAckBatchItem = 0;
+let artifactsOfAckBatchItem = 0;
 /** Writes the fields of corvo.v1.AckBatchItem, without a length before them. */
 export function encodeAckBatchItem(w: Writer, init: AckBatchItemInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -4841,6 +5363,13 @@ export function encodeAckBatchItem(w: Writer, init: AckBatchItemInit): void {
   if (init.agentStatus !== undefined && init.agentStatus.length > 0) putStringOrBytes(w, 970, init.agentStatus);
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 978, init.holdReason);
   if (init.stepStatus !== undefined && init.stepStatus.length > 0) putStringOrBytes(w, 1042, init.stepStatus);
+  if (init.artifacts !== undefined) {
+    for (const one of init.artifacts) {
+      const at = beginMessage(w, 1202, artifactsOfAckBatchItem);
+      encodeJobArtifact(w, one);
+      artifactsOfAckBatchItem = endMessage(w, at);
+    }
+  }
 }
 
 /** Reads corvo.v1.AckBatchRequest. */
@@ -5120,6 +5649,8 @@ export class LifecycleStreamRequestReader extends Reader {
   enqueuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   enqueuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   waitMs = -0;
+  freeSlots = -0;
+  hasFreeSlots = false;
   retryIdStart = 0;
   retryIdEnd = 0;
 
@@ -5141,6 +5672,8 @@ export class LifecycleStreamRequestReader extends Reader {
     this.acksCount = 0;
     this.enqueuesCount = 0;
     this.waitMs = 0;
+    this.freeSlots = 0;
+    this.hasFreeSlots = false;
     this.retryIdStart = 0;
     this.retryIdEnd = 0;
     let seen = 0;
@@ -5331,6 +5864,22 @@ export class LifecycleStreamRequestReader extends Reader {
           }
           break;
         }
+        case 101: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.freeSlots = b;
+          } else {
+            this.pos = pos;
+            this.freeSlots = this.varint32();
+            pos = this.pos;
+          }
+          this.hasFreeSlots = true;
+          break;
+        }
         case 110: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -5369,6 +5918,7 @@ export const LifecycleStreamRequestTag = {
   acks: 58,
   enqueues: 66,
   waitMs: 800,
+  freeSlots: 808,
   retryId: 882,
 } as const;
 
@@ -5383,6 +5933,7 @@ export interface LifecycleStreamRequestInit {
   acks?: readonly AckBatchItemInit[];
   enqueues?: readonly LifecycleEnqueueItemInit[];
   waitMs?: number;
+  freeSlots?: number;
   retryId?: string | Uint8Array;
 }
 
@@ -5411,6 +5962,7 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
     }
   }
   if (init.waitMs !== undefined && init.waitMs !== 0) putUint32(w, 800, init.waitMs);
+  if (init.freeSlots !== undefined) putUint32(w, 808, init.freeSlots);
   if (init.retryId !== undefined && init.retryId.length > 0) putStringOrBytes(w, 882, init.retryId);
 }
 
@@ -6377,6 +6929,21 @@ export class LifecycleStreamResponseReader extends Reader {
   outcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
   enqueueOutcomesCount = 0;
   enqueueOutcomes: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueueErrorsCount = 0;
+  enqueueErrorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  enqueueErrorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ackErrorsCount = 0;
+  ackErrorsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  ackErrorsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  fetchErrorStart = 0;
+  fetchErrorEnd = 0;
+  hasFetchError = false;
+  frameErrorStart = 0;
+  frameErrorEnd = 0;
+  hasFrameError = false;
+  logIndex = -0;
+  logIndexLo = -0;
+  logIndexHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6395,6 +6962,17 @@ export class LifecycleStreamResponseReader extends Reader {
     this.leaderAddrEnd = 0;
     this.outcomesCount = 0;
     this.enqueueOutcomesCount = 0;
+    this.enqueueErrorsCount = 0;
+    this.ackErrorsCount = 0;
+    this.fetchErrorStart = 0;
+    this.fetchErrorEnd = 0;
+    this.hasFetchError = false;
+    this.frameErrorStart = 0;
+    this.frameErrorEnd = 0;
+    this.hasFrameError = false;
+    this.logIndex = 0;
+    this.logIndexLo = 0;
+    this.logIndexHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -6623,6 +7201,107 @@ export class LifecycleStreamResponseReader extends Reader {
           }
           break;
         }
+        case 103: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.enqueueErrorsCount++;
+          if (i === this.enqueueErrorsStart.length) {
+            this.enqueueErrorsStart = grown(this.enqueueErrorsStart);
+            this.enqueueErrorsEnd = grown(this.enqueueErrorsEnd);
+          }
+          this.enqueueErrorsStart[i] = pos;
+          this.enqueueErrorsEnd[i] = pos += n;
+          break;
+        }
+        case 104: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.ackErrorsCount++;
+          if (i === this.ackErrorsStart.length) {
+            this.ackErrorsStart = grown(this.ackErrorsStart);
+            this.ackErrorsEnd = grown(this.ackErrorsEnd);
+          }
+          this.ackErrorsStart[i] = pos;
+          this.ackErrorsEnd[i] = pos += n;
+          break;
+        }
+        case 105: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fetchErrorEnd !== 0) this.hasUnknown = true;
+          this.fetchErrorStart = pos;
+          this.fetchErrorEnd = pos += n;
+          this.hasFetchError = true;
+          break;
+        }
+        case 106: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.frameErrorEnd !== 0) this.hasUnknown = true;
+          this.frameErrorStart = pos;
+          this.frameErrorEnd = pos += n;
+          this.hasFrameError = true;
+          break;
+        }
+        case 107: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
+            this.logIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.logIndex = this.hi * 4294967296 + this.lo;
+            this.logIndexLo = this.lo;
+            this.logIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6642,6 +7321,11 @@ export const LifecycleStreamResponseTag = {
   leaderAddr: 50,
   outcomes: 810,
   enqueueOutcomes: 818,
+  enqueueErrors: 826,
+  ackErrors: 834,
+  fetchError: 842,
+  frameError: 850,
+  logIndex: 856,
 } as const;
 
 /** What `encodeLifecycleStreamResponse` writes. What is absent or zero is not written. */
@@ -6654,9 +7338,18 @@ export interface LifecycleStreamResponseInit {
   leaderAddr?: string | Uint8Array;
   outcomes?: ArrayLike<number>;
   enqueueOutcomes?: ArrayLike<number>;
+  enqueueErrors?: readonly FrameErrorInit[];
+  ackErrors?: readonly FrameErrorInit[];
+  fetchError?: FrameErrorInit;
+  frameError?: FrameErrorInit;
+  logIndex?: number | bigint;
 }
 
 let jobsOfLifecycleStreamResponse = 0;
+let enqueueErrorsOfLifecycleStreamResponse = 0;
+let ackErrorsOfLifecycleStreamResponse = 0;
+let fetchErrorOfLifecycleStreamResponse = 0;
+let frameErrorOfLifecycleStreamResponse = 0;
 /** Writes the fields of corvo.v1.LifecycleStreamResponse, without a length before them. */
 export function encodeLifecycleStreamResponse(w: Writer, init: LifecycleStreamResponseInit): void {
   if (init.requestId !== undefined && init.requestId != 0) putInt64OrBigInt(w, 8, init.requestId);
@@ -6673,6 +7366,195 @@ export function encodeLifecycleStreamResponse(w: Writer, init: LifecycleStreamRe
   if (init.leaderAddr !== undefined && init.leaderAddr.length > 0) putStringOrBytes(w, 50, init.leaderAddr);
   if (init.outcomes !== undefined) putPackedInt32(w, 810, init.outcomes);
   if (init.enqueueOutcomes !== undefined) putPackedInt32(w, 818, init.enqueueOutcomes);
+  if (init.enqueueErrors !== undefined) {
+    for (const one of init.enqueueErrors) {
+      const at = beginMessage(w, 826, enqueueErrorsOfLifecycleStreamResponse);
+      encodeFrameError(w, one);
+      enqueueErrorsOfLifecycleStreamResponse = endMessage(w, at);
+    }
+  }
+  if (init.ackErrors !== undefined) {
+    for (const one of init.ackErrors) {
+      const at = beginMessage(w, 834, ackErrorsOfLifecycleStreamResponse);
+      encodeFrameError(w, one);
+      ackErrorsOfLifecycleStreamResponse = endMessage(w, at);
+    }
+  }
+  if (init.fetchError !== undefined) {
+    const at = beginMessage(w, 842, fetchErrorOfLifecycleStreamResponse);
+    encodeFrameError(w, init.fetchError);
+    fetchErrorOfLifecycleStreamResponse = endMessage(w, at);
+  }
+  if (init.frameError !== undefined) {
+    const at = beginMessage(w, 850, frameErrorOfLifecycleStreamResponse);
+    encodeFrameError(w, init.frameError);
+    frameErrorOfLifecycleStreamResponse = endMessage(w, at);
+  }
+  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 856, init.logIndex);
+}
+
+/** Reads corvo.v1.FrameError. */
+export class FrameErrorReader extends Reader {
+  codeStart = 0;
+  codeEnd = 0;
+  messageStart = 0;
+  messageEnd = 0;
+  reasonStart = 0;
+  reasonEnd = 0;
+  fieldStart = 0;
+  fieldEnd = 0;
+  retryAfterMs = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.codeStart = 0;
+    this.codeEnd = 0;
+    this.messageStart = 0;
+    this.messageEnd = 0;
+    this.reasonStart = 0;
+    this.reasonEnd = 0;
+    this.fieldStart = 0;
+    this.fieldEnd = 0;
+    this.retryAfterMs = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.codeEnd !== 0) this.hasUnknown = true;
+          this.codeStart = pos;
+          this.codeEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.messageEnd !== 0) this.hasUnknown = true;
+          this.messageStart = pos;
+          this.messageEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.reasonEnd !== 0) this.hasUnknown = true;
+          this.reasonStart = pos;
+          this.reasonEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fieldEnd !== 0) this.hasUnknown = true;
+          this.fieldStart = pos;
+          this.fieldEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retryAfterMs = b;
+          } else {
+            this.pos = pos;
+            this.retryAfterMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.FrameError for the put functions. */
+export const FrameErrorTag = {
+  code: 10,
+  message: 18,
+  reason: 26,
+  field: 34,
+  retryAfterMs: 40,
+} as const;
+
+/** What `encodeFrameError` writes. What is absent or zero is not written. */
+export interface FrameErrorInit {
+  code?: string | Uint8Array;
+  message?: string | Uint8Array;
+  reason?: string | Uint8Array;
+  field?: string | Uint8Array;
+  retryAfterMs?: number;
+}
+
+/** Writes the fields of corvo.v1.FrameError, without a length before them. */
+export function encodeFrameError(w: Writer, init: FrameErrorInit): void {
+  if (init.code !== undefined && init.code.length > 0) putStringOrBytes(w, 10, init.code);
+  if (init.message !== undefined && init.message.length > 0) putStringOrBytes(w, 18, init.message);
+  if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 26, init.reason);
+  if (init.field !== undefined && init.field.length > 0) putStringOrBytes(w, 34, init.field);
+  if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 40, init.retryAfterMs);
 }
 
 /** Reads corvo.v1.FailRequest. */
@@ -7756,6 +8638,7 @@ export class ReleaseRequestReader extends Reader {
   reasonStart = 0;
   reasonEnd = 0;
   countAttempt = false;
+  unstarted = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -7782,6 +8665,7 @@ export class ReleaseRequestReader extends Reader {
     this.reasonStart = 0;
     this.reasonEnd = 0;
     this.countAttempt = false;
+    this.unstarted = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -7979,6 +8863,22 @@ export class ReleaseRequestReader extends Reader {
           }
           break;
         }
+        case 124: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unstarted = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unstarted = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
@@ -8017,6 +8917,7 @@ export const ReleaseRequestTag = {
   cancel: 968,
   reason: 978,
   countAttempt: 984,
+  unstarted: 992,
 } as const;
 
 /** What `encodeReleaseRequest` writes. What is absent or zero is not written. */
@@ -8032,6 +8933,7 @@ export interface ReleaseRequestInit {
   cancel?: boolean;
   reason?: string | Uint8Array;
   countAttempt?: boolean;
+  unstarted?: boolean;
 }
 
 /** Writes the fields of corvo.v1.ReleaseRequest, without a length before them. */
@@ -8046,6 +8948,7 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
   if (init.cancel !== undefined && init.cancel) putBool(w, 968, init.cancel);
   if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 978, init.reason);
   if (init.countAttempt !== undefined && init.countAttempt) putBool(w, 984, init.countAttempt);
+  if (init.unstarted !== undefined && init.unstarted) putBool(w, 992, init.unstarted);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

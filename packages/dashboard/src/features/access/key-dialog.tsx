@@ -15,6 +15,7 @@ import { msOf } from "../../words/time.js";
 const builtIn = [
   { value: "readonly", label: "readonly: sees everything" },
   { value: "worker", label: "worker: adds and runs jobs" },
+  { value: "app", label: "app: also searches, cancels and schedules jobs" },
   { value: "operator", label: "operator: also changes jobs and queues" },
   { value: "admin", label: "admin: also keys and settings" },
 ];

@@ -43,7 +43,7 @@ export default function RolesPage() {
     <>
       <PageHead
         title="Access"
-        answer="A role says what a key may do. Four are built in: readonly, worker, operator and admin."
+        answer="A role says what a key may do. Five are built in: readonly, worker, app, operator and admin."
         call={call(listRoles, {}, corvo("roles", "list"))}
       >
         <ActionButton method={setRole} icon="plus" onClick={() => setEdited("new")}>

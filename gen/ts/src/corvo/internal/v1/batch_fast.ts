@@ -20,6 +20,8 @@ export class BatchFactsReader extends Reader {
   callbackCreatedMs = -0;
   callbackCreatedMsLo = -0;
   callbackCreatedMsHi = -0;
+  callbackOptionsStart = 0;
+  callbackOptionsEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -36,6 +38,8 @@ export class BatchFactsReader extends Reader {
     this.callbackCreatedMs = 0;
     this.callbackCreatedMsLo = 0;
     this.callbackCreatedMsHi = 0;
+    this.callbackOptionsStart = 0;
+    this.callbackOptionsEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -126,6 +130,24 @@ export class BatchFactsReader extends Reader {
           }
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackOptionsEnd !== 0) this.hasUnknown = true;
+          this.callbackOptionsStart = pos;
+          this.callbackOptionsEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -140,6 +162,7 @@ export const BatchFactsTag = {
   callbackPayload: 18,
   callbackSeq: 24,
   callbackCreatedMs: 32,
+  callbackOptions: 42,
 } as const;
 
 /** What `encodeBatchFacts` writes. What is absent or zero is not written. */
@@ -148,6 +171,7 @@ export interface BatchFactsInit {
   callbackPayload?: string | Uint8Array;
   callbackSeq?: number | bigint;
   callbackCreatedMs?: number | bigint;
+  callbackOptions?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.BatchFacts, without a length before them. */
@@ -156,6 +180,7 @@ export function encodeBatchFacts(w: Writer, init: BatchFactsInit): void {
   if (init.callbackPayload !== undefined && init.callbackPayload.length > 0) putStringOrBytes(w, 18, init.callbackPayload);
   if (init.callbackSeq !== undefined && init.callbackSeq != 0) putInt64OrBigInt(w, 24, init.callbackSeq);
   if (init.callbackCreatedMs !== undefined && init.callbackCreatedMs != 0) putInt64OrBigInt(w, 32, init.callbackCreatedMs);
+  if (init.callbackOptions !== undefined && init.callbackOptions.length > 0) putStringOrBytes(w, 42, init.callbackOptions);
 }
 
 /** Reads corvo.internal.v1.ChainFacts. */

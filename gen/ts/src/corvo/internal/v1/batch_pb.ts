@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/batch.proto.
  */
 export const file_corvo_internal_v1_batch: GenFile = /*@__PURE__*/
-  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9iYXRjaC5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEigwEKCkJhdGNoRmFjdHMSFgoOY2FsbGJhY2tfcXVldWUYASABKAwSGAoQY2FsbGJhY2tfcGF5bG9hZBgCIAEoDBIUCgxjYWxsYmFja19zZXEYAyABKAQSJQoTY2FsbGJhY2tfY3JlYXRlZF9tcxgEIAEoBEIIirUYBDICbXM6Bpq1GAIIASJOCgpDaGFpbkZhY3RzEg0KBWNoYWluGAEgASgMEikKBGpvYnMYAiADKAsyGy5jb3J2by5pbnRlcm5hbC52MS5DaGFpbkpvYjoGmrUYAggBIksKCENoYWluSm9iEgwKBHN0ZXAYASABKA0SCwoDc2VxGAIgASgEEhwKCmNyZWF0ZWRfbXMYAyABKARCCIq1GAQyAm1zOgaatRgCCAFCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9iYXRjaC5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEinQEKCkJhdGNoRmFjdHMSFgoOY2FsbGJhY2tfcXVldWUYASABKAwSGAoQY2FsbGJhY2tfcGF5bG9hZBgCIAEoDBIUCgxjYWxsYmFja19zZXEYAyABKAQSJQoTY2FsbGJhY2tfY3JlYXRlZF9tcxgEIAEoBEIIirUYBDICbXMSGAoQY2FsbGJhY2tfb3B0aW9ucxgFIAEoDDoGmrUYAggBIk4KCkNoYWluRmFjdHMSDQoFY2hhaW4YASABKAwSKQoEam9icxgCIAMoCzIbLmNvcnZvLmludGVybmFsLnYxLkNoYWluSm9iOgaatRgCCAEiSwoIQ2hhaW5Kb2ISDAoEc3RlcBgBIAEoDRILCgNzZXEYAiABKAQSHAoKY3JlYXRlZF9tcxgDIAEoBEIIirUYBDICbXM6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Text of a batch.
@@ -48,6 +48,13 @@ export type BatchFacts = Message<"corvo.internal.v1.BatchFacts"> & {
    * @generated from field: uint64 callback_created_ms = 4;
    */
   callbackCreatedMs: bigint;
+
+  /**
+   * The corvo.v1.JobOptions of the callback; empty: the defaults.
+   *
+   * @generated from field: bytes callback_options = 5;
+   */
+  callbackOptions: Uint8Array;
 };
 
 /**
