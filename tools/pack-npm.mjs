@@ -126,7 +126,7 @@ async function cli(copy, stage) {
       banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
       logLevel: "warning",
     });
-  const native = /^(classic-level|better-sqlite3|@opentelemetry\/.*|yaml)$/;
+  const native = /^(classic-level|better-sqlite3|@opentelemetry\/.*|pg|yaml)$/;
   const versions = ["packages/cli", "server", "packages/view", "packages/storage"].flatMap((place) =>
     Object.entries(readJson(`${place}/package.json`).dependencies).filter(([name]) => native.test(name)),
   );

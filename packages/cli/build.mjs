@@ -18,7 +18,7 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
     format: "esm",
     target: "node24",
     minifySyntax: true,
-    external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "yaml"],
+    external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "yaml", "pg", "better-sqlite3"],
     plugins: [withoutChildProcess],
     banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
     define: {

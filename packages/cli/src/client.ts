@@ -169,6 +169,11 @@ export class Client {
     return answer;
   }
 
+  /** Sends the following calls to the next address. It is for callers that can safely retry after a timeout. */
+  useNextServer(): void {
+    this.current = (this.current + 1) % this.bases.length;
+  }
+
   close(): void {
     for (const agent of this.agents.values()) agent.destroy();
   }
@@ -228,7 +233,7 @@ export class Client {
       } catch (error) {
         if (left <= 1 || !isForNextServer(error)) throw error;
         if (current !== this.current) continue;
-        this.current = (current + 1) % this.bases.length;
+        this.useNextServer();
         this.options.log?.(`${server} is not reachable, trying ${this.server}`);
       }
     }

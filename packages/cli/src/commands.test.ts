@@ -93,7 +93,11 @@ test("help: every command starts with three examples, and the examples run", asy
 /** Runs a line of help: pipes between corvo commands, `echo` and `< file` at the front, `jq` at the end. */
 async function runExample(line: string): Promise<void> {
   let stdin = `${jobA}\n${jobB}\n`;
-  if (/^corvo (run |verify |completion |context |login |import |restore .* --data-dir |cluster recover )/.test(line))
+  if (
+    /^corvo (run |verify |completion |context |login |import |outbox |restore .* --data-dir |cluster recover )/.test(
+      line,
+    )
+  )
     return; // they work on files and programs of their own
   for (const part of line.replace(/ < ids\.txt$/, "").split(" | ")) {
     const words = shellWords(part);

@@ -13,6 +13,7 @@ import { fetch } from "./commands/fetch.js";
 import { imports } from "./commands/import.js";
 import { approve, cancel, hold, inspect, move, reject, remove, retry } from "./commands/jobs.js";
 import { operationCommands } from "./commands/operations.js";
+import { outbox } from "./commands/outbox.js";
 import { clear, concurrency, depth, destroy, drain, pause, queues, resume, throttle } from "./commands/queues.js";
 import { run } from "./commands/run.js";
 import { scheduleCommands } from "./commands/schedules.js";
@@ -41,6 +42,7 @@ export const commands: readonly AnyCommand[] = [
   ...[top],
   ...[server, dev, status, workers, doctor],
   ...operationCommands,
+  outbox,
   imports,
   ...[seed, bench, verify, version, context, completionCommand(() => commands)],
 ];

@@ -62,6 +62,7 @@ export class ServerRefusal extends Failure {
   readonly status: number;
   readonly code: string;
   readonly reason: string;
+  readonly field: string;
 
   constructor(answer: RefusalAnswer) {
     const exitCode = exitCodeOf(answer);
@@ -70,6 +71,7 @@ export class ServerRefusal extends Failure {
     this.status = answer.status;
     this.code = answer.code;
     this.reason = answer.reason;
+    this.field = answer.field;
   }
 }
 

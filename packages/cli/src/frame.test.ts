@@ -198,6 +198,9 @@ test.each(["json", "ndjson", "yaml"])(
           "context add",
           "context remove",
           "import codeq", // needs a Redis server: conformance/test/codeq-import.test.ts
+          "outbox schema",
+          "outbox relay", // needs a database: conformance/outbox/relay.test.ts
+          "outbox status",
         ].includes(name)
       )
         continue;

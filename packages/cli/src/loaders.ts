@@ -2,6 +2,8 @@ type Server = typeof import("@corvo/server");
 type Bench = typeof import("@corvo/bench");
 type Storage = typeof import("@corvo/storage");
 type Yaml = typeof import("yaml");
+type Postgres = typeof import("pg");
+type Sqlite = typeof import("better-sqlite3");
 type OpenId = typeof import("openid-client");
 
 /** Modules that are loaded on demand, so that small commands start fast. */
@@ -12,4 +14,6 @@ export interface Loaders {
   storage(): Promise<Pick<Storage, "verifyDataDirectory">>;
   yaml(): Promise<Pick<Yaml, "parseDocument">>;
   openid(): Promise<OpenId>;
+  postgres(): Promise<Pick<Postgres, "Client">>;
+  sqlite(): Promise<Sqlite>;
 }

@@ -88,6 +88,8 @@ export function nodeIo(): Io {
       storage: () => load("storage", () => import("@corvo/storage")),
       yaml: () => load("reader of settings", () => import("yaml")),
       openid: () => load("sign-in", () => import("openid-client")),
+      postgres: () => load("PostgreSQL driver", () => import("pg")),
+      sqlite: async () => (await load("SQLite driver", () => import("better-sqlite3"))).default,
     },
   };
 }

@@ -174,6 +174,8 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
       storage: missing("storage"),
       yaml: () => import("yaml"),
       openid: () => import("openid-client"),
+      postgres: () => import("pg"),
+      sqlite: async () => (await import("better-sqlite3")).default,
       ...around.load,
     },
   };

@@ -1,0 +1,147 @@
+// `corvo outbox`: the commands for applications that enqueue jobs in a database transaction.
+import { type CommandGroup, type CommandSpec, text } from "../command.js";
+import { exitCodes, Failure, usageFailure } from "../failure.js";
+import { PostgresTable } from "../outbox/postgres.js";
+import { databaseFailure, type KeyField, Relay } from "../outbox/relay.js";
+import { SqliteTable } from "../outbox/sqlite.js";
+import { type OutboxTable, schemas } from "../outbox/table.js";
+import type { Session } from "../session.js";
+import { printTable } from "../table.js";
+import { age } from "../time.js";
+
+const urlNote =
+  "The database is postgres://USER:PASSWORD@HOST/NAME or sqlite:PATH. The default is the variable DATABASE_URL, which keeps the password out of the process list.";
+
+const schema: CommandSpec = {
+  name: "schema",
+  args: "<kind>",
+  usage: "postgres|sqlite",
+  group: "Operations",
+  summary: "print the SQL that creates the outbox table",
+  client: false,
+  examples: [
+    "corvo outbox schema postgres > migrations/0007_corvo_outbox.sql",
+    'corvo outbox schema postgres | psql "$DATABASE_URL"',
+    "corvo outbox schema sqlite | sqlite3 app.db",
+  ],
+  async run(session, [kind]) {
+    if (kind !== "postgres" && kind !== "sqlite")
+      throw usageFailure(`there is no schema for "${kind}"`, "use postgres or sqlite");
+    session.line(schemas[kind]);
+  },
+};
+
+const keyFields = new Map<string, KeyField>([
+  ["24h", "idempotency_key"],
+  ["1h", "request_id"],
+]);
+
+const relay: CommandSpec = {
+  name: "relay",
+  args: "[database]",
+  group: "Operations",
+  summary: "move committed jobs from the outbox table to Corvo",
+  client: true,
+  changes: true,
+  examples: [
+    "corvo outbox relay postgres://app@localhost/shop",
+    "corvo outbox relay sqlite:app.db --once",
+    "corvo outbox relay --dedupe-window 1h",
+  ],
+  flags: [
+    { flags: "--once", description: "send the rows that are waiting now, and exit" },
+    {
+      flags: "--dedupe-window <time>",
+      description: "how long Corvo recognizes a row that is sent again: 24h (default), or 1h to use less memory",
+    },
+  ],
+  notes: [
+    urlNote,
+    "The relay runs until it gets SIGTERM or Ctrl-C, and retries while Corvo or the database is down. If Corvo rejects a row permanently, the relay stores the error in that row and continues with the others. You can run several relays.",
+    "With --once, the exit code is 7 if a row was marked or has to wait for its queue.",
+  ],
+  async run(session, [url], flags) {
+    const window = text(flags, "dedupeWindow") ?? "24h";
+    const keyField = keyFields.get(window);
+    if (keyField === undefined) throw usageFailure(`--dedupe-window cannot be "${window}"`, "use 24h or 1h");
+    const once = flags.once === true;
+    const signal = session.io.interruption();
+    const { server } = session.client;
+    return await withTable(session, url, async (table) => {
+      await table.waitingIds(); // A wrong URL or a missing table ends the command, instead of being retried.
+      const relay = new Relay(session, table, { keyField, once, signal });
+      if (!once) relay.log(`The relay sends the rows of corvo_outbox to ${server}.`);
+      await relay.run();
+      const { sent, failed } = relay.counts;
+      if (!session.object(relay.counts)) session.did(`Rows sent: ${sent}. Rows marked with an error: ${failed}.`);
+      if (!once) return exitCodes.ok;
+      if (signal.aborted) return exitCodes.interrupted;
+      return failed + relay.blockedQueues.size > 0 ? exitCodes.partly : exitCodes.ok;
+    });
+  },
+};
+
+const status: CommandSpec = {
+  name: "status",
+  args: "[database]",
+  group: "Operations",
+  summary: "show how many rows are waiting, and the rows that have an error",
+  client: false,
+  examples: [
+    "corvo outbox status postgres://app@localhost/shop",
+    "corvo outbox status sqlite:app.db",
+    "corvo outbox status -o json",
+  ],
+  notes: [urlNote, "At most 100 rows are listed. To send a row again, set its column error to NULL."],
+  async run(session, [url]) {
+    const found = await withTable(session, url, (table) => table.status());
+    const [oldest, nowMs] = [found.oldest_created_at, session.io.nowMs()];
+    const oldestAgeSeconds = oldest === null ? 0 : Math.max(0, Math.floor((nowMs - Date.parse(oldest)) / 1000));
+    if (session.object({ ...found, oldest_age_seconds: oldestAgeSeconds })) return;
+    session.line(`Waiting: ${found.waiting}${oldest === null ? "" : ` (the oldest for ${age(oldest, nowMs)})`}`);
+    session.line(`Failed:  ${found.failed}`);
+    if (found.failed === 0) return;
+    session.line("");
+    printTable(
+      session,
+      [
+        { title: "ID", value: (row) => row.id, right: true },
+        { title: "KEY", value: (row) => row.key, spare: true },
+        { title: "CREATED", value: (row) => session.time(row.created_at) },
+        { title: "ERROR", value: (row) => row.error },
+      ],
+      found.failed_rows,
+    );
+  },
+};
+
+/** Opens the table for the duration of `use`. No error shows the URL, because it may contain a password. */
+async function withTable<T>(session: Session, given: string | undefined, use: (table: OutboxTable) => Promise<T>) {
+  const { env, load } = session.io;
+  const url = given ?? env.DATABASE_URL ?? "";
+  const path = /^(?:sqlite|file):(.+)/.exec(url)?.[1];
+  if (path === undefined && !/^postgres(ql)?:\/\//.test(url))
+    throw usageFailure(
+      url === "" ? "the database is missing" : "the database URL must start with postgres:// or sqlite:",
+      "pass postgres://USER:PASSWORD@HOST/NAME or sqlite:PATH as an argument, or in DATABASE_URL",
+    );
+  let table: OutboxTable | undefined;
+  try {
+    table =
+      path === undefined
+        ? new PostgresTable(await load.postgres(), url)
+        : new SqliteTable(new (await load.sqlite())(path, { fileMustExist: true }));
+    return await use(table);
+  } catch (cause) {
+    throw cause instanceof Failure ? cause : databaseFailure(cause);
+  } finally {
+    await table?.close();
+  }
+}
+
+export const outbox: CommandGroup = {
+  name: "outbox",
+  group: "Operations",
+  summary: "enqueue jobs that were committed in your own database",
+  subcommands: [schema, relay, status],
+};

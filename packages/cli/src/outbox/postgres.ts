@@ -1,0 +1,69 @@
+// The outbox table in PostgreSQL. A round locks its rows until Corvo has responded, so several relays share the work.
+import type { Client } from "pg";
+import type { Loaders } from "../loaders.js";
+import { type Changes, type IdRange, type OutboxTable, type Row, readStatus, statements } from "./table.js";
+
+/**
+ * The isolation level is named because a stricter default would make relays fail on each other's deletions. The time
+ * limit frees the rows of a relay that is frozen or whose machine has vanished.
+ */
+const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '2min'";
+
+export class PostgresTable implements OutboxTable {
+  private client: Client | undefined;
+
+  constructor(
+    private readonly pg: Awaited<ReturnType<Loaders["postgres"]>>,
+    private readonly url: string,
+  ) {}
+
+  async waitingIds(): Promise<IdRange | undefined> {
+    const [{ first, last }] = await this.query(statements.waitingIds);
+    return first === null ? undefined : { first: BigInt(first), last: BigInt(last) };
+  }
+
+  async round({ first, last }: IdRange, limit: number, send: (rows: Row[]) => Promise<Changes>): Promise<void> {
+    await this.query(begin);
+    try {
+      const rows = await this.query(statements.take("FOR UPDATE SKIP LOCKED"), [first, last, limit]);
+      const { sent, failed } = await send(rows.map((row) => ({ ...row, id: BigInt(row.id) })));
+      if (sent.length > 0) await this.query("DELETE FROM corvo_outbox WHERE id = ANY($1)", [sent.map(({ id }) => id)]);
+      for (const { row, error } of failed)
+        await this.query("UPDATE corvo_outbox SET error = $1 WHERE id = $2", [error, row.id]);
+      await this.query("COMMIT");
+    } catch (error) {
+      await this.close(); // rolls back
+      throw error;
+    }
+  }
+
+  status() {
+    return readStatus((sql) => this.query(sql));
+  }
+
+  async close(): Promise<void> {
+    const { client } = this;
+    this.client = undefined;
+    await client?.end();
+  }
+
+  /** Runs a statement. After a failure, the next statement gets a new connection. */
+  private async query(sql: string, values?: unknown[]) {
+    try {
+      if (this.client === undefined) {
+        this.client = new this.pg.Client({
+          connectionString: this.url,
+          fallback_application_name: "corvo outbox",
+          connectionTimeoutMillis: 10_000,
+          query_timeout: 60_000,
+        });
+        this.client.on("error", () => {}); // The next statement reports a connection that broke while it was idle.
+        await this.client.connect();
+      }
+      return (await this.client.query(sql, values)).rows;
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,98 @@
+// The table `corvo_outbox` in an application's database. The table is the whole contract between the application and
+// the relay, so any language can write to it. This file has its schema and what the relay needs from a database.
+
+/** The statements that create the table, by kind of database. */
+export const schemas = {
+  postgres: `CREATE TABLE corvo_outbox (
+  id         bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  key        text NOT NULL DEFAULT gen_random_uuid()::text,
+  job        text NOT NULL, -- The body of POST /api/v1/enqueue. The type jsonb would reject some valid JSON.
+  created_at timestamptz NOT NULL DEFAULT now(),
+  error      text
+);`,
+  sqlite: `CREATE TABLE corvo_outbox (
+  id         INTEGER PRIMARY KEY AUTOINCREMENT,
+  key        TEXT NOT NULL DEFAULT (lower(hex(randomblob(16)))),
+  job        TEXT NOT NULL, -- The body of POST /api/v1/enqueue.
+  created_at TEXT NOT NULL DEFAULT (strftime('%Y-%m-%dT%H:%M:%fZ')),
+  error      TEXT
+);`,
+};
+
+/** The rows of one round have at most this many bytes, unless the first row alone is larger. */
+const roundBytesMax = 4 * 1024 * 1024;
+
+/** A larger row does not fit into a request, so it is not even read. */
+export const rowBytesMax = 15 * 1024 * 1024;
+
+export interface Row {
+  id: bigint;
+  key: string;
+  /** Null if the text is longer than `rowBytesMax`. */
+  job: string | null;
+}
+
+/** A range of IDs that includes both ends. */
+export interface IdRange {
+  first: bigint;
+  last: bigint;
+}
+
+/** What to do with the rows of a round. Rows that are in neither list stay unchanged. */
+export interface Changes {
+  sent: Row[];
+  failed: { row: Row; error: string }[];
+}
+
+export interface TableStatus {
+  waiting: number;
+  /** When the oldest waiting row was created, in RFC 3339. Null if no row waits. */
+  oldest_created_at: string | null;
+  failed: number;
+  /** The first of the rows that have an error. */
+  failed_rows: { id: string; key: string; created_at: string; error: string }[];
+}
+
+export interface OutboxTable {
+  /** Returns the lowest and highest ID of the rows without an error, or undefined if there are none. */
+  waitingIds(): Promise<IdRange | undefined>;
+  /** Passes the first rows of a range to `send`, and applies its changes. Changes nothing if `send` throws. */
+  round(range: IdRange, limit: number, send: (rows: Row[]) => Promise<Changes>): Promise<void>;
+  status(): Promise<TableStatus>;
+  close(): Promise<void>;
+}
+
+/** The statements that both databases understand. */
+export const statements = {
+  // Two subqueries, because SQLite reads the whole table if one query asks for both ends.
+  waitingIds: `SELECT (SELECT min(id) FROM corvo_outbox WHERE error IS NULL) AS first,
+                      (SELECT max(id) FROM corvo_outbox WHERE error IS NULL) AS last`,
+  /** The parameters are the first ID, the last ID and the number of rows. */
+  take: (locking: string) => `
+    WITH taken AS (
+      SELECT id, octet_length(job) AS bytes FROM corvo_outbox
+      WHERE error IS NULL AND id BETWEEN $1 AND $2 ORDER BY id LIMIT $3 ${locking}
+    ), summed AS (SELECT id, bytes, sum(bytes) OVER (ORDER BY id) AS total FROM taken)
+    SELECT id, CAST(key AS text) AS key, CASE WHEN bytes <= ${rowBytesMax} THEN CAST(job AS text) END AS job
+    FROM summed JOIN corvo_outbox USING (id) WHERE total <= ${roundBytesMax} OR total = bytes ORDER BY id`,
+  counts: `SELECT count(*) - count(error) AS waiting, count(error) AS failed,
+                  min(created_at) FILTER (WHERE error IS NULL) AS oldest FROM corvo_outbox`,
+  failedRows: "SELECT id, key, created_at, error FROM corvo_outbox WHERE error IS NOT NULL ORDER BY id LIMIT 100",
+};
+
+/** Reads the status with a function that runs a query. The drivers return different types for numbers and times. */
+export async function readStatus(query: (sql: string) => Promise<Record<string, unknown>[]>): Promise<TableStatus> {
+  const time = (value: unknown): string => (value instanceof Date ? value.toISOString() : String(value));
+  const [{ waiting, failed, oldest }] = await query(statements.counts);
+  return {
+    waiting: Number(waiting),
+    oldest_created_at: oldest === null ? null : time(oldest),
+    failed: Number(failed),
+    failed_rows: (await query(statements.failedRows)).map((row) => ({
+      id: String(row.id),
+      key: String(row.key),
+      created_at: time(row.created_at),
+      error: String(row.error),
+    })),
+  };
+}
