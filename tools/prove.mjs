@@ -62,6 +62,10 @@ const parts = {
     about: "every case with every SDK on one shard and on four, and the SDKs on failing nodes and networks",
     files: /^(conformance\/)?sdks\//,
   },
+  outbox: {
+    about: "10,000 transactions while relays and the server are killed, and the outbox with every driver and ORM",
+    files: /^conformance\/outbox\//,
+  },
   api: {
     about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
     files: /^(conformance|server)\//,

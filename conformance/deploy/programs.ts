@@ -118,7 +118,7 @@ export function run(program: string, args: string[], options: ExecFileOptions = 
 }
 
 /** A folder of the cache. It exists only once `fill` has succeeded. */
-async function install(name: string, fill: (into: string) => Promise<unknown>): Promise<string> {
+export async function install(name: string, fill: (into: string) => Promise<unknown>): Promise<string> {
   const folder = join(cache, name);
   if (existsSync(folder)) return folder;
   const fresh = `${folder}.${randomUUID()}`;

@@ -71,7 +71,9 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     });
     expect(await payloads(queue)).toEqual(numbers(500).filter((n) => n !== 321));
     expect(await db.errors()).toEqual([expect.stringMatching(/^REQUIRED: queue is required/)]);
-    expect(await corvo("outbox", "status", db.url)).toMatch(/^Waiting: 0\nFailed: {2}1\n\n ID.*\n322 .*REQUIRED: queue/);
+    expect(await corvo("outbox", "status", db.url)).toMatch(
+      /^Waiting: 0\nFailed: {2}1\n\n ID.*\n322 .*REQUIRED: queue/,
+    );
     expect(JSON.parse(await corvo("outbox", "status", db.url, "-o", "json"))).toMatchObject({
       waiting: 0,
       oldest_age_seconds: 0,

@@ -12,6 +12,7 @@ import (
 )
 
 func init() {
+	bridge.Request = func(job any) (*corvov1.EnqueueRequest, error) { return job.(NewJob).request() }
 	bridge.Transport = func(client any) http.RoundTripper { return client.(*Client).o.transport }
 	bridge.OpenStream = func(ctx context.Context, client any, url string) *bridge.Stream {
 		c := client.(*Client)

@@ -18,6 +18,7 @@ export * from "./client-options.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
 export type { Explanation, WaitReason } from "./explain.js";
 export { type ChainOptions, type ChainStep, defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
+export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
 export type { Backoff } from "./retry.js";
 export type { ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
 export type { StandardSchema } from "./schema.js";

@@ -26,7 +26,11 @@ export type SchemaOutput<Schema extends StandardSchema> = NonNullable<Schema["~s
 
 /** The value as the schema gives it back. Rejects with reason `INVALID_VALUE` and the place of the first problem as `field`. */
 export async function validated<Output>(schema: StandardSchema<unknown, Output>, value: unknown): Promise<Output> {
-  const result = await schema["~standard"].validate(value);
+  return acceptedValue(await schema["~standard"].validate(value));
+}
+
+/** Returns the value of a schema's result, or throws the error that `validated` describes. */
+export function acceptedValue<Output>(result: SchemaResult<Output>): Output {
   if (result.issues === undefined) return result.value;
   const issue = result.issues.at(0);
   const keys = (issue?.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));

@@ -1,11 +1,14 @@
 import type { FetchedJob } from "./views.js";
 
 type Api = typeof import("@opentelemetry/api");
+type Span = import("@opentelemetry/api").Span;
+const apiKey = Symbol.for("opentelemetry.js.api.1");
+const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
 let loaded: Promise<Api | undefined> | undefined;
 
 /** OpenTelemetry, where the program has set it up. It is an optional peer: a program without it pays a look at a symbol. */
 function openTelemetry(): Promise<Api | undefined> | undefined {
-  if (!(Symbol.for("opentelemetry.js.api.1") in globalThis)) return undefined;
+  if (!(apiKey in globalThis)) return undefined;
   loaded ??= load();
   return loaded;
 }
@@ -19,10 +22,13 @@ async function load(): Promise<Api | undefined> {
   }
 }
 
-/** The trace context that runs here; empty: none. */
-export async function activeTraceparent(): Promise<string> {
-  const loading = openTelemetry();
-  const active = loading === undefined ? undefined : (await loading)?.trace.getActiveSpan()?.spanContext();
+/**
+ * Returns the trace context of the active span, or an empty string. It reads the globals through which all copies of
+ * `@opentelemetry/api` cooperate, because a synchronous transaction cannot wait for an import.
+ */
+export function activeTraceparent(): string {
+  const globals = globalThis as { [apiKey]?: { context?: { active(): { getValue(key: symbol): unknown } } } };
+  const active = (globals[apiKey]?.context?.active().getValue(spanKey) as Span | undefined)?.spanContext();
   if (active === undefined || /^0*$/.test(active.traceId)) return "";
   return `00-${active.traceId}-${active.spanId}-${active.traceFlags.toString(16).padStart(2, "0")}`;
 }

@@ -278,7 +278,7 @@ export interface Heartbeat {
 export interface JobToAdd<Payload> {
   job: JobDefinition<Payload, unknown, unknown> | string;
   payload: NoInfer<Payload>;
-  /** `requestId`: this job is added once within an hour, in whatever list it is sent, for example the ID of a row of an outbox. */
+  /** `requestId`: this job is added once within an hour, in whatever list it is sent. */
   options?: EnqueueOptions & { requestId?: string };
 }
 

@@ -22,6 +22,8 @@ type Attempt struct {
 var (
 	// Run runs one attempt of a *corvo.Worker, with middleware, time limit and error mapping.
 	Run func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) Attempt
+	// Request returns the request that Enqueue would send for a corvo.NewJob, or a *corvo.Error.
+	Request func(job any) (*corvov1.EnqueueRequest, error)
 	// Transport returns the transport that a *corvo.Client was given.
 	Transport func(client any) http.RoundTripper
 	// OpenStream opens a stream of frames of a *corvo.Client to the server at an address; "": to the client's current one.

@@ -7,6 +7,7 @@ async with corvo.connect() as client, corvo.Worker(client, [resize]):
     print(await client.call(resize, Resize("cat.png", 64)))
 """
 
+from . import outbox
 from .admin_calls import ClusterStatus, NodeInfo, Restored, ServerInfo
 from .attempt import AroundJob, Middleware
 from .client import Client, connect
@@ -116,4 +117,5 @@ __all__ = [
     "define_job",
     "job",
     "log_event",
+    "outbox",
 ]

@@ -1,0 +1,51 @@
+package outbox_test
+
+// The tests with real databases are in conformance/outbox.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/outbox"
+)
+
+func TestRowIsARESTBodyThatKeepsTheBytesOfThePayload(t *testing.T) {
+	key, job, err := outbox.Row(corvo.To("mail", json.RawMessage(`{"id": 9007199254740993, "text":"<\u0000>"}`)),
+		corvo.WithDelay(time.Minute), corvo.WithMaxAttempts(0), corvo.WithTags(map[string]any{"a_json": "b"}),
+		corvo.WithChain(corvo.Chain{Then: []corvo.Payload{corvo.To("log", map[string]int{"n": 1})}}))
+	want := `{"chain":{"steps":[{"queue":"mail"},{"payload":{"n":1},"queue":"log"}]},"delay_ms":"60000","max_retries":0,` +
+		`"payload":{"id": 9007199254740993, "text":"<\u0000>"},"queue":"mail","retry_backoff":"equal_jitter",` +
+		`"tags":{"a_json":"b"}}`
+	if err != nil || job != want {
+		t.Fatalf("got %s, %v", job, err)
+	}
+	if other, _, _ := outbox.Row(corvo.To("mail", nil)); key == "" || key == other {
+		t.Fatalf("two rows have the keys %q and %q", key, other)
+	}
+}
+
+func TestAddFuncInsertsOnlyValidJobsAndReturnsTheErrorOfTheDatabase(t *testing.T) {
+	var inserted []any
+	var failure error
+	exec := func(_ context.Context, _ string, args ...any) (int, error) {
+		inserted = append(inserted, args...)
+		return 0, failure
+	}
+	for _, option := range []corvo.EnqueueOption{corvo.WithMaxAttempts(-1), corvo.WithRequestID("r")} {
+		if _, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil), option); !errors.Is(err, corvo.InvalidArgument) {
+			t.Fatalf("got %v", err)
+		}
+	}
+	key, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil))
+	if err != nil || len(inserted) != 2 || inserted[0] != key {
+		t.Fatalf("got %q, %v and inserted %v", key, err, inserted)
+	}
+	failure = errors.New("no such table")
+	if _, err := outbox.AddFunc(t.Context(), exec, corvo.To("mail", nil)); !errors.Is(err, failure) {
+		t.Fatalf("got %v", err)
+	}
+}

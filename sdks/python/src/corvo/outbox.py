@@ -1,0 +1,114 @@
+"""Enqueue jobs in a transaction of your own database, so that a job exists only if the transaction commits.
+
+These functions insert a row into the table `corvo_outbox`, and `corvo outbox relay` moves committed rows to Corvo.
+`corvo outbox schema` prints the SQL that creates the table. This module imports no database driver.
+"""
+
+from __future__ import annotations
+
+import inspect
+import json
+import sys
+import uuid
+from typing import Any, NamedTuple, TypeVar, Unpack
+
+from google.protobuf.json_format import MessageToDict
+
+from .job import JobDefinition, JobOptions
+from .requests import enqueue_request
+
+__all__ = ["Row", "add", "add_async", "row"]
+
+In = TypeVar("In")
+
+_INSERT = "INSERT INTO corvo_outbox (key, job) VALUES "
+_PLACEHOLDERS = {"qmark": "(?, ?)", "format": "(%s, %s)", "pyformat": "(%s, %s)"}
+
+
+class Row(NamedTuple):
+    """The values of the columns `key` and `job`.
+
+    Attributes:
+        key: The job's idempotency key if it has one, and otherwise a random UUID.
+        job: The job as JSON, in the form that `POST /api/v1/enqueue` takes.
+    """
+
+    key: str
+    job: str
+
+
+def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> str:
+    """Inserts a job through your transaction, and returns the key of its row. It never commits or rolls back.
+
+    Args:
+        tx: A DB-API connection or cursor (psycopg, psycopg2, sqlite3), a SQLAlchemy `Session` or `Connection`, or
+            Django's `connection`.
+        job: A definition, or the name of a queue.
+        payload: A value of the definition's type.
+        **options: The options of `enqueue`, except for `request_id`. A `delay` counts from the moment at which the
+            relay sends the job.
+
+    Raises:
+        ValueError, TypeError: An argument is invalid, and nothing was inserted. Errors of the database pass through.
+    """
+    values = row(job, payload, **options)
+    result = _insert(tx, values)
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError(f"tx: {type(tx).__name__} is asynchronous, so use `await outbox.add_async(...)`")
+    return values.key
+
+
+async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> str:
+    """Like `add`, for a connection of psycopg or asyncpg, or SQLAlchemy's `AsyncSession` or `AsyncConnection`."""
+    values = row(job, payload, **options)
+    result = _insert(tx, values)
+    if inspect.isawaitable(result):
+        await result
+    return values.key
+
+
+def row(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> Row:
+    """Returns the values of a row, so that you can insert it with any library. Arguments and errors are as in `add`."""
+    request = enqueue_request(job, payload, options)
+    if request.request_id:
+        raise ValueError("request_id cannot be used in an outbox: use idempotency_key instead")
+    fields = MessageToDict(request, preserving_proto_field_name=True)
+    return Row(request.idempotency_key or str(uuid.uuid4()), _rest_json(fields))
+
+
+def _insert(tx: Any, values: Row) -> Any:
+    """Executes the statement in the way of the library that `tx` comes from. The result may be awaitable."""
+    packages = [base.__module__.partition(".")[0] for base in type(tx).__mro__]
+    if "sqlalchemy" in packages and hasattr(tx, "execute"):
+        return tx.execute(sys.modules["sqlalchemy"].text(_INSERT + "(:key, :job)"), values._asdict())
+    if "asyncpg" in packages and hasattr(tx, "execute"):
+        return tx.execute(_INSERT + "($1, $2)", *values)
+    styles = ("format" if name == "django" else getattr(sys.modules.get(name), "paramstyle", "") for name in packages)
+    placeholders = next((_PLACEHOLDERS[style] for style in styles if style in _PLACEHOLDERS), None)
+    if placeholders and hasattr(tx, "execute"):
+        return tx.execute(_INSERT + placeholders, tuple(values))
+    if placeholders and hasattr(tx, "cursor"):
+        with tx.cursor() as cursor:
+            return cursor.execute(_INSERT + placeholders, tuple(values))
+    raise TypeError(
+        f"tx: cannot execute a statement with {type(tx).__name__}. Pass a connection or a session, "
+        "or insert the values of outbox.row() yourself"
+    )
+
+
+def _rest_json(value: Any) -> str:
+    """Turns the JSON form of a message into a body for the REST API.
+
+    The only difference is that a field such as `payload_json`, a string that contains JSON, becomes the field `payload`
+    with that JSON as its value.
+    """
+    if isinstance(value, list):
+        return "[" + ",".join(map(_rest_json, value)) + "]"
+    if not isinstance(value, dict):
+        return json.dumps(value)
+    fields = (
+        f'"{name.removesuffix("_json")}":{item if name.endswith("_json") else _rest_json(item)}'
+        for name, item in value.items()
+    )
+    return "{" + ",".join(fields) + "}"
