@@ -38,6 +38,7 @@ function itemOf({ delivery: { job }, words }: PendingAck): AckBatchItem {
     workerId: "",
     attempt: 0,
     stepStatus: "",
+    artifacts: [],
   };
 }
 

@@ -21,9 +21,9 @@ import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { shareExceeded } from "../state/namespace-quotas.js";
 import { foreignNameRefusal } from "../state/placement.js";
-import { addEntity, findEntityOf, qualifierEnd, queueRefusal } from "../state/resolve.js";
+import { addEntity, findEntityOf, findOwnEntity, qualifierEnd, queueRefusal } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import type { Tenant } from "../state/tenant.js";
+import { type Tenant, tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { addSchedule, quotaOfSchedules, replaceSchedule, scheduleToReplace } from "./put.js";
 import { reachesSchedule, removeSchedule, setOf } from "./schedule.js";
@@ -215,7 +215,7 @@ function scopeRefusal(s: State, set: number): Refusal | undefined {
 function schedulesOf(s: State, set: number): number[] {
   return readSet(s, set).names.map((name) => {
     const key = encoder.encode(name);
-    return s.entities.find(EntityKind.schedule, s.entities.namespace(set), key, 0, key.length);
+    return findOwnEntity(s, tenantOf(s.entities.namespace(set)), EntityKind.schedule, key, 0, key.length);
   });
 }
 
