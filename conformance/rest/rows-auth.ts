@@ -116,7 +116,7 @@ export const authRows: readonly Row[] = (
           body: { name: "x" },
           status: 403,
           code: "FORBIDDEN",
-          error: "insufficient role permissions",
+          error: /^insufficient role permissions: auth:write is needed/,
         },
       ],
     },

@@ -7,6 +7,11 @@ const aSchedule = async (world: World) => {
   await world.rest.call("PUT", `schedules/${name}`, { cron: "0 9 * * *", job: { queue: "q" } });
   return { name };
 };
+const aSet = async (world: World) => {
+  const name = world.queue();
+  await world.rest.call("PUT", `schedule-sets/${name}`, {});
+  return { name };
+};
 const schedule = { name: "{name}", id: idOf("sched_"), cron: "0 9 * * *", job: { queue: "q" }, paused: bool };
 
 /** Schedules. */
@@ -78,6 +83,27 @@ export const scheduleRows: readonly Row[] = [
     method: "DELETE",
     path: "/schedules/{name}",
     cases: [{ what: "done", given: aSchedule, status: 200, answers: { status: "deleted" } }],
+  },
+  {
+    method: "PUT",
+    path: "/schedule-sets/{name}",
+    cases: [
+      {
+        what: "declared",
+        given: aSchedule,
+        body: { schedules: [{ name: "{name}", cron: "@daily", job: { queue: "q" } }] },
+        status: 200,
+        answers: { in_effect: true, created: 0, updated: 1, deleted: 0 },
+      },
+    ],
+  },
+  {
+    method: "DELETE",
+    path: "/schedule-sets/{name}",
+    cases: [
+      { what: "done", given: aSet, status: 200, answers: { deleted: 0 } },
+      { what: "unknown", at: "/schedule-sets/none", status: 404, code: "NOT_FOUND", error: /none/ },
+    ],
   },
   {
     method: "POST",

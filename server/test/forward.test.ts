@@ -142,6 +142,24 @@ describe("through a follower", () => {
     stream.end();
     expect(await stream.next()).toBeUndefined();
   });
+
+  test("an empty frame is answered through a follower, and a single frame is forwarded over HTTP/1.1", async () => {
+    const proxied = { "x-corvo-proxy-stream": "1" };
+    const stream = new Stream(clients(follower.clientUrl).worker, proxied);
+    expect(await stream.ask({ requestId: 7n })).toMatchObject({ requestId: 7n, error: "" });
+    stream.end();
+    const post = () =>
+      fetch(`${follower.clientUrl}/corvo.v1.WorkerService/StreamLifecycle`, {
+        method: "POST",
+        headers: { "content-type": "application/json", connection: "close", ...proxied },
+        body: JSON.stringify({ retryId: "once", enqueues: [{ queue: "single" }] }),
+      });
+    const first = await post();
+    expect(first.headers.get("corvo-leader")).toBe(leader.clientUrl);
+    const response = await first.json();
+    expect(response).toMatchObject({ enqueueOutcomes: ["ENQUEUE_OUTCOME_PENDING"] });
+    expect(await (await post()).json()).toEqual(response);
+  });
 });
 
 test("a long answer comes as fast as its client reads, and leaves no listener behind", async () => {

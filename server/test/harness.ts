@@ -102,8 +102,6 @@ export async function serve(
     "data-dir": dir,
     ...smallFiles,
     "shutdown-timeout": "2s",
-    // A paced lifecycle stream would wait before its second frame until the clock moves.
-    ...(clock instanceof ManualClock && { "stream-max-fps": "0" }),
     ...flags,
   };
   const pauseMsMin = clock instanceof ManualClock ? Number.POSITIVE_INFINITY : undefined;

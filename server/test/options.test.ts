@@ -68,7 +68,7 @@ describe("settings", () => {
       retentionIntervalMs: 3_600_000,
       streamsOpenMax: 4096,
       framesInFlightMax: 2048,
-      framesPerSecondMax: 500,
+      framesPerSecondMax: 0,
       idleFetchSleepMs: 100,
       connectionsMax: 10_000,
       eventsKept: 65_536,

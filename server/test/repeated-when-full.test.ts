@@ -46,9 +46,11 @@ it("a frame whose jobs were refused gets its first leases again when there is ro
   const frame = { requestId: 1n, retryId: "frame", queues: ["work"], fetchCount: 1, enqueues: [{ queue: "mail" }] };
   const first = await send(server, frame);
   expect(first).toMatchObject({ jobs: [{ jobId }], enqueueOutcomes: [EnqueueOutcome.REFUSED] });
+  expect(first.enqueueErrors).toMatchObject([{ reason: "MEMORY_FULL" }]);
   await free();
   const error = "enqueue: the frame with this retry_id was executed without these jobs; send them in a new frame";
-  expect(await send(server, frame)).toEqual({ ...first, error });
+  const enqueueErrors = [expect.objectContaining({ reason: "REQUEST_ID_REUSED" })];
+  expect(await send(server, frame)).toEqual({ ...first, error, enqueueErrors });
   expect((await send(server, { ...frame, retryId: "next" })).enqueueOutcomes).toEqual([EnqueueOutcome.PENDING]);
   await server.stop();
 });

@@ -66,9 +66,31 @@ describe("roles", () => {
       for await (const response of auth.server.rpc.worker.streamLifecycle(frames, { headers })) return response;
     };
     expect(await responseTo({ requestId: 1n })).toMatchObject({ requestId: 1n, error: "" });
-    const refused = { code: Code.PermissionDenied, rawMessage: "insufficient role permissions" };
-    await expect(responseTo({ enqueues: [{ queue: "q" }] })).rejects.toMatchObject(refused);
-    await expect(responseTo({ acks: [{ jobId: "job_1" }] })).rejects.toMatchObject(refused);
+    expect(await responseTo({ enqueues: [{ queue: "q" }] })).toMatchObject({
+      enqueuedJobIds: [],
+      enqueueErrors: [{ code: "permission_denied", message: expect.stringContaining("enqueue:write is needed") }],
+    });
+    await expect(responseTo({ acks: [{ jobId: "job_1" }] })).rejects.toMatchObject({
+      code: Code.PermissionDenied,
+      rawMessage: expect.stringContaining("ack:write is needed"),
+    });
+  });
+
+  it("the role app cancels and schedules jobs but cannot destroy a queue, and errors name what is missing", async () => {
+    const [app, worker] = [
+      as(await newKey({ name: "a", role: "app" })),
+      as(await newKey({ name: "w", role: "worker" })),
+    ];
+    const { job_id } = (await call("POST", "/enqueue", { queue: "of-app" }, app)).json;
+    expect((await call("POST", `/jobs/${job_id}/cancel`, {}, worker)).json.error).toBe(
+      "insufficient role permissions: jobs:cancel is needed; use one of the built-in roles app, operator, admin, or add it to a custom role",
+    );
+    expect((await call("POST", `/jobs/${job_id}/cancel`, {}, app)).status).toBe(200);
+    expect((await call("PUT", "/schedules/of-app", { cron: "@daily", job: { queue: "q" } }, app)).status).toBe(201);
+    const events = await fetch(`${auth.server.url}/api/v1/events`, { headers: app });
+    await events.body?.cancel();
+    expect([events.status, events.headers.get("x-accel-buffering")]).toEqual([200, "no"]);
+    expect((await call("DELETE", "/queues/of-app?confirm=true", undefined, app)).status).toBe(403);
   });
 
   it("nobody grants what they may not do", async () => {

@@ -23,6 +23,7 @@ test("a frame that fetches is not executed while many responses of its caller wa
     clock: new ManualClock(),
     options: { framesInFlightMax: 2, framesPerSecondMax: 0, payloadBytesMax: 1000 },
     open: {},
+    guard: { admitPart() {} },
     replica: {
       serving: true,
       engine: { remembers: () => false },

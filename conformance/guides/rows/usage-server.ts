@@ -149,13 +149,19 @@ export const usageServer: readonly GuideSection[] = [
         await expect(new Stream(rpc.worker).ask({})).rejects.toThrow(/resource_exhausted/);
         first.end();
       }),
-      flag("--stream-max-fps", "500", "frames a second of one stream", async (reader) => {
-        const stream = new Stream((await tuned(reader)).rpc.worker);
-        const startedMs = performance.now();
-        for (let i = 0; i < 9; i++) await stream.ask({});
-        stream.end();
-        expect(performance.now() - startedMs).toBeGreaterThan(900);
-      }),
+      flag(
+        "--stream-max-fps",
+        "500",
+        "frames a second of one stream",
+        async (reader) => {
+          const stream = new Stream((await tuned(reader)).rpc.worker);
+          const startedMs = performance.now();
+          for (let i = 0; i < 9; i++) await stream.ask({});
+          stream.end();
+          expect(performance.now() - startedMs).toBeGreaterThan(900);
+        },
+        ["0", "a worker with one slot, or a producer that waits for each job, could not exceed 500 jobs a second"],
+      ),
       flag(
         "--fetch-poll-interval",
         "100ms",

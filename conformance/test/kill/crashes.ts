@@ -12,7 +12,6 @@ const flags = {
   "snapshot-threshold": "20",
   "snapshot-log-min": "0",
   "log-segment-size": "64KiB",
-  "stream-max-fps": "0",
 };
 
 /** Describes how a server dies. */

@@ -8,6 +8,7 @@ export * from "./error-cause.js";
 export * from "./every.js";
 export * from "./failpoint.js";
 export * from "./fair-queue.js";
+export * from "./frame-error.js";
 export * from "./ids.js";
 export * from "./json.js";
 export * from "./json-members.js";

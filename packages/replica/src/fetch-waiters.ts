@@ -6,9 +6,13 @@ export interface WaitingFetch {
   cancel(): boolean;
 }
 
+/** `share`: the most jobs that the fetch should take, so that others get some too. Undefined: as many as it asks for. */
+export type Wake = (byDeadline: boolean, share?: number) => void;
+
 interface Entry {
   lines: Line[];
-  wake: (byDeadline: boolean) => void;
+  slots: number;
+  wake: Wake;
   beforeWake: (() => void) | undefined;
   cancelTimer: () => void;
   done: boolean;
@@ -22,6 +26,19 @@ interface Line {
   queue: string;
   entries: Entry[];
   live: number;
+}
+
+/** Divides jobs evenly among fetches. What a small fetch cannot take goes to the larger ones, so no job is left over. */
+function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> | undefined {
+  const shares = new Map<Entry, number>();
+  let left = jobs;
+  for (const entry of entries.toSorted((a, b) => a.slots - b.slots)) {
+    const share = Math.ceil(left / (entries.length - shares.size));
+    shares.set(entry, Math.min(share, entry.slots));
+    left -= Math.min(share, entry.slots);
+  }
+  // If there are more jobs than slots, every fetch takes what it asks for, which may include jobs fetched ahead.
+  return left > 0 ? undefined : shares;
 }
 
 /**
@@ -40,14 +57,9 @@ export class FetchWaiters {
     return this.waiting;
   }
 
-  /** `beforeWake` may cancel the fetch. Then the next one is woken in its place. */
-  sleep(
-    queues: readonly string[],
-    waitMs: number,
-    wake: (byDeadline: boolean) => void,
-    beforeWake?: () => void,
-  ): WaitingFetch {
-    const entry: Entry = { lines: [], wake, beforeWake, cancelTimer: () => {}, done: false };
+  /** `beforeWake` may cancel the fetch. Then the next one is woken in its place. `slots`: how many jobs its worker can start. */
+  sleep(queues: readonly string[], waitMs: number, wake: Wake, beforeWake?: () => void, slots = 1): WaitingFetch {
+    const entry: Entry = { lines: [], slots, wake, beforeWake, cancelTimer: () => {}, done: false };
     entry.cancelTimer = this.clock.after(waitMs, () => {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
@@ -73,7 +85,7 @@ export class FetchWaiters {
     return [...this.lines.keys()];
   }
 
-  /** Wakes up to `count` fetches of a queue, oldest first. */
+  /** Wakes fetches for `count` jobs of a queue, oldest first, and spreads the jobs over them. */
   wake(queue: string, count: number): void {
     const line = this.lines.get(queue);
     if (!line) return;
@@ -82,7 +94,8 @@ export class FetchWaiters {
       if (chosen.length >= count) break;
       if (this.stillWaits(entry)) chosen.push(entry);
     }
-    for (const entry of chosen) this.finish(entry, false);
+    const shares = chosen.length > 1 && count < Infinity ? sharesOf(chosen, count) : undefined;
+    for (const entry of chosen) this.finish(entry, false, shares?.get(entry));
   }
 
   wakeAll(): void {
@@ -94,10 +107,10 @@ export class FetchWaiters {
     return !entry.done;
   }
 
-  private finish(entry: Entry, byDeadline: boolean): void {
+  private finish(entry: Entry, byDeadline: boolean, share?: number): void {
     if (entry.done) return;
     this.drop(entry);
-    entry.wake(byDeadline);
+    entry.wake(byDeadline, share);
   }
 
   private drop(entry: Entry): boolean {

@@ -2,7 +2,8 @@ import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
-import type { FetchWaiters, WaitingFetch } from "./fetch-waiters.js";
+import { slotsOf, withCount } from "./fetch-size.js";
+import type { FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
 
@@ -58,7 +59,7 @@ export class LongPolls {
   ): void {
     const untilMs = this.clock.monotonicMs() + waitMs;
     const own = { ...command, body: command.body.slice() };
-    const attempt = (last: boolean, mayBeRepeated = false): void => {
+    const attempt = (last: boolean, share?: number, mayBeRepeated = false): void => {
       const answer: Reply["answer"] = (bytes, granted) => {
         if (granted === 0) return sleep(last);
         reply.answer(bytes, granted);
@@ -67,15 +68,18 @@ export class LongPolls {
         if (queues.length > 1) this.passOn(queues);
         else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // it may have begun a throttle
       };
-      this.attempt(own, queues, mayBeRepeated, { answer, refused: reply.refused });
+      this.attempt(share === undefined ? own : withCount(own, share), queues, mayBeRepeated, {
+        answer,
+        refused: reply.refused,
+      });
     };
     const sleep = (last: boolean): void => {
       const leftMs = untilMs - this.clock.monotonicMs();
       if (last || leftMs <= 0 || this.ended) return reply.none();
       this.waker.watchThrottles(queues);
-      onSleep(this.sleep(own, queues, leftMs, attempt, reply.beforeWake, () => attempt(false, true)));
+      onSleep(this.sleep(own, queues, leftMs, attempt, reply.beforeWake, () => attempt(false, undefined, true)));
     };
-    attempt(waitMs <= 0, true);
+    attempt(waitMs <= 0, undefined, true);
   }
 
   /** Executes a fetch without waiting. `mayBeRepeated` says that the log may already have its response. */
@@ -138,21 +142,22 @@ export class LongPolls {
     command: Command,
     queues: readonly string[],
     waitMs: number,
-    wake: (byDeadline: boolean) => void,
+    wake: Wake,
     beforeWake: (() => void) | undefined,
     copyGranted: () => void,
   ): WaitingFetch {
-    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake, beforeWake);
+    const slots = slotsOf(command);
+    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake, beforeWake, slots);
     const key = contentOf(command);
     const copies = this.copies.get(key) ?? new Set();
     const leave = (): void => {
       if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
     };
-    const woken = (byDeadline: boolean): void => {
+    const woken: Wake = (byDeadline, share) => {
       leave();
-      wake(byDeadline);
+      wake(byDeadline, share);
     };
-    const waiting = this.waiters.sleep(queues, waitMs, woken, beforeWake);
+    const waiting = this.waiters.sleep(queues, waitMs, woken, beforeWake, slots);
     const cancel = (): boolean => {
       leave();
       return waiting.cancel();

@@ -110,6 +110,12 @@ export function randomFrom(rng: Rng): FetchFrom {
   };
 }
 
+/** The workers with the two longest leases fetch ahead. */
+export function randomBatchFrom(rng: Rng): FetchFrom {
+  const from = randomFrom(rng);
+  return from.leaseSeconds < 100 ? from : { ...from, freeSlots: from.leaseSeconds === 100 ? 1 : 0 };
+}
+
 const amounts = [0, 0.1, 0.25, 1, 1 / 3, 1e-9, 0.000_000_15, -1] as const;
 
 export const randomAck = (rng: Rng): AckSpec => ({

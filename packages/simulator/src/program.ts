@@ -7,6 +7,7 @@ import {
   queues,
   randomAck,
   randomBatch,
+  randomBatchFrom,
   randomCallback,
   randomFence,
   randomFrom,
@@ -158,7 +159,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
     case "fetch":
       return { do: "fetch", from: randomFrom(rng) };
     case "fetchBatch":
-      return { do: "fetchBatch", from: randomFrom(rng), count: rng.pick([0, -3, 1, 2, 3, 100, 20_000]) };
+      return { do: "fetchBatch", from: randomBatchFrom(rng), count: rng.pick([0, -3, 1, 2, 3, 100, 20_000]) };
     case "ack":
       return { do: "ack", item: randomAck(rng), keepAbsentResult: rng.oneIn(2) };
     case "ackBatch":
@@ -188,7 +189,14 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         fence: randomFence(rng),
         checkpoint: rng.oneIn(3) ? '{"cp":"back"}' : "",
         reason: rng.oneIn(3) ? "später" : "",
-        ...rng.pick([{}, {}, { countAttempt: true }, { cancel: true }, { delayMs: 1 }, { delayMs: 30_000 }]),
+        ...rng.pick([
+          {},
+          { unstarted: true },
+          { countAttempt: true },
+          { cancel: true },
+          { delayMs: 1 },
+          { delayMs: 30_000 },
+        ]),
       };
     case "heartbeat":
       return {
@@ -223,7 +231,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
     case "lifecycle":
       return {
         do: "lifecycle",
-        from: randomFrom(rng),
+        from: randomBatchFrom(rng),
         count: rng.pick([0, 0, 1, 2, 50]),
         acks: some(rng, 0, 3, randomAck),
         jobs: some(rng, 0, 3, randomJob),

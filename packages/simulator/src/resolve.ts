@@ -117,10 +117,10 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       };
     }
     case "release": {
-      const { checkpoint, delayMs, cancel, reason, countAttempt } = spec;
+      const { checkpoint, delayMs, cancel, reason, countAttempt, unstarted } = spec;
       const jobId = idOf(spec.job);
       const fence = fenceOf(jobId, spec.fence);
-      return { verb: "release", jobId, fence, checkpoint, delayMs, cancel, reason, countAttempt };
+      return { verb: "release", jobId, fence, checkpoint, delayMs, cancel, reason, countAttempt, unstarted };
     }
     case "heartbeat":
       return {

@@ -91,6 +91,7 @@ export type Spec = { requestId?: string; namespace?: string } & (
       cancel?: boolean;
       reason?: string;
       countAttempt?: boolean;
+      unstarted?: boolean;
     }
   | {
       do: "heartbeat";

@@ -56,6 +56,8 @@ export interface Access {
   audited: boolean;
   /** The built-in roles that may call it. */
   roles: readonly string[];
+  /** For a stream whose messages have several parts: the rules of these. A caller that has one of them may open it. */
+  parts?: readonly Access[];
 }
 
 /** Returns the rule of a method. Throws if it is missing or invalid. */

@@ -5,6 +5,7 @@ export { BodyBuffer } from "./core/body-buffer.js";
 export { Budget, type BudgetPart, type ClientNames, countedBytes } from "./core/budget.js";
 export { codeName, grpcNumber, httpStatus } from "./core/codes.js";
 export { noteCaller, peerOf } from "./core/connection-guard.js";
+export { isSingleExchange } from "./core/content-type.js";
 export type { AnsweredRequest, Authenticate, Observer, OnError } from "./core/context.js";
 export { checkRoomForResponse, hasRoomForResponse } from "./core/conversions.js";
 export { outOfBudget } from "./core/envelope.js";

@@ -6,7 +6,7 @@ import { forbidden } from "./refusals.js";
 /** Why a principal may not do something at all, whatever its request contains. Undefined: it may. */
 export function denied(principal: Principal, access: HttpAccess): RpcError | undefined {
   const { identity } = principal;
-  if (!identity.may(access)) return forbidden("insufficient role permissions");
+  if (!identity.may(access)) return lacksPermission(access);
   const scoped = identity.inScope !== undefined;
   switch (access.scope) {
     case Scope.cluster:
@@ -20,6 +20,14 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
     default:
       return undefined;
   }
+}
+
+/** The error for a caller whose roles do not allow a call. It starts with the words that clients of v0.3 know. */
+export function lacksPermission({ resource, action, roles }: HttpAccess): RpcError {
+  const builtIn = `the built-in role${roles.length > 1 ? "s" : ""} ${roles.join(", ")}`;
+  return forbidden(
+    `insufficient role permissions: ${resource}:${action} is needed; use ${roles.length > 1 ? "one of " : ""}${builtIn}, or add it to a custom role`,
+  );
 }
 
 function deniedCluster(principal: Principal, access: HttpAccess): RpcError | undefined {

@@ -36,6 +36,7 @@ export function isBuiltIn(role: string): boolean {
 /** True if one of these roles allows a method. `custom`: those of them that are custom roles. */
 export function allows(access: HttpAccess, roles: readonly string[], custom: readonly CustomRole[]): boolean {
   if (access.caller === Caller.anybody || access.caller === Caller.known) return true;
+  if (access.parts !== undefined) return access.parts.some((part) => allows(part, roles, custom));
   return roles.some((role) => access.roles.includes(role)) || custom.some((role) => role.allows(access));
 }
 

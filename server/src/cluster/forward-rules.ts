@@ -7,7 +7,7 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
 import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
-import { type IncomingRequest, methodPath, type RestTable, type Route } from "@corvo/transport";
+import { type IncomingRequest, isSingleExchange, methodPath, type RestTable, type Route } from "@corvo/transport";
 import { type Repeatable, repeatable } from "./repeatable.js";
 
 /** What each node answers for itself: its own state. */
@@ -52,7 +52,8 @@ export class ForwardRules {
     if (this.shards > 1 && codeqStreams.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
     // A stream in both directions needs HTTP/2; the router says so.
-    if (method.methodKind === "bidi_streaming" && header[":path"] === undefined) return "own";
+    if (method.methodKind === "bidi_streaming" && header[":path"] === undefined && !isOneCall(method, header))
+      return "own";
     return changesNothing(method) ? "read" : "write";
   }
 
@@ -84,6 +85,14 @@ export class ForwardRules {
     const restBody = this.isRpc(path) ? undefined : this.table.match(path)?.verbs.get(verb)?.binding.body;
     return repeatable(method, header, body, restBody);
   }
+}
+
+/** Reports whether a request has one message and one response. A single frame of a worker's stream is such a call. */
+export function isOneCall(method: DescMethod, header: IncomingRequest["header"]): boolean {
+  return (
+    method.methodKind === "unary" ||
+    (method === WorkerService.method.streamLifecycle && isSingleExchange(header["content-type"]))
+  );
 }
 
 const changesNothing = (method: DescMethod): boolean =>

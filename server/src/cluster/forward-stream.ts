@@ -13,7 +13,7 @@ import { detach } from "../uncaught.js";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import type { CountForwarded } from "./forward-call.js";
-import { requestHeaders } from "./forward-headers.js";
+import { leaderHeader, requestHeaders } from "./forward-headers.js";
 import { written } from "./room.js";
 
 /** Connects a stream of a client with the leader: both directions, as fast as the other side reads. It ends with the leader. */
@@ -23,6 +23,7 @@ export async function forwardStream(
   res: NodeResponse,
   isRpc: boolean,
   count: CountForwarded,
+  namesLeader = false,
 ): Promise<void> {
   count(leader === undefined ? "unavailable" : "answered");
   if (leader === undefined) return answerError(req, res, isRpc, leaderGone());
@@ -35,8 +36,9 @@ export async function forwardStream(
   const answer = { headers: {}, trailers, parts: [], rest: stream };
   stream.on("trailers", (received) => Object.assign(trailers, received));
   const [headers] = await Promise.race([once(stream, "response"), once(stream, "close")]).catch(() => []);
-  if (typeof headers === "object") await passOn({ ...answer, headers }, req, res);
-  else if (!res.destroyed) answerError(req, res, isRpc, leaderGone());
+  if (typeof headers !== "object") return res.destroyed ? undefined : answerError(req, res, isRpc, leaderGone());
+  if (namesLeader && leader.clientUrl !== "") headers[leaderHeader] = leader.clientUrl;
+  await passOn({ ...answer, headers }, req, res);
 }
 
 /** Ends early when the leader answers before the request is complete. */

@@ -1,4 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { sleep, sleepOrAbort } from "@corvo/protocol";
 import {
   type Budget,
@@ -20,7 +21,7 @@ import { belongsToServer } from "../shards/methods.js";
 import type { Cluster } from "./cluster.js";
 import { type CountForwarded, forwardCall, leaderUnavailable } from "./forward-call.js";
 import { clientHeader, encodeNames, knownHeader, leadsHeader } from "./forward-headers.js";
-import type { ForwardRules } from "./forward-rules.js";
+import { type ForwardRules, isOneCall } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
 import { ReadRounds } from "./read-rounds.js";
 import { SharedPoll } from "./shared-poll.js";
@@ -128,7 +129,7 @@ export class Forwarding implements Placement {
     const known = method !== undefined && cluster.isRecent ? this.#recognize(req, method) : undefined;
     known?.catch((cause) => onError(cause, "forward"));
     const done =
-      method?.methodKind === "unary"
+      method !== undefined && isOneCall(method, req.headers)
         ? forwardCall(cluster, budget, leaderWaitMs, {
             req,
             res,
@@ -139,7 +140,7 @@ export class Forwarding implements Placement {
             namesLeader: !belongsToServer(method),
             reroute,
           })
-        : forwardStream(cluster, req, res, isRpc, count);
+        : forwardStream(cluster, req, res, isRpc, count, method === WorkerService.method.streamLifecycle);
     done.catch((cause) => {
       onError(cause, "forward");
       res.destroy();

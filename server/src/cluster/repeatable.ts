@@ -2,11 +2,13 @@ import { randomUUID } from "node:crypto";
 import { type DescField, type DescMethod, ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
-import { HeartbeatRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { HeartbeatRequestSchema, LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
 import type { IncomingRequest } from "@corvo/transport";
 import { jsonExcess } from "@corvo/transport";
 import { decode } from "../rpc/messages.js";
+
+const { retryId } = LifecycleStreamRequestSchema.field;
 
 /** A request to a method, which may go to one leader after the other. */
 export interface Repeatable {
@@ -36,6 +38,8 @@ export function repeatable(
   const message = body.subarray(envelopeBytes);
   if (method === WorkerService.method.heartbeat)
     return unchanged(() => !isCompressed && !mayReportUsage(message, restBody !== undefined || type.includes("json")));
+  if (method === WorkerService.method.streamLifecycle)
+    return unchanged(() => !isCompressed && !type.includes("json") && idInMessage(message, retryId) === "given");
   const field = method.input.fields.find(({ name, scalar }) => name === "request_id" && scalar === ScalarType.STRING);
   if (field === undefined) return unchanged(() => false);
   if (restBody !== undefined) {

@@ -35,7 +35,7 @@ export function serveEvents(
   const outgoing = res as ServerResponse;
   outgoing.writeHead(200, [
     ...["Server-Timing", serverTiming(hub.clock.monotonicMs() - startMs), seenHeader, String(seen)],
-    ...["Content-Type", "text/event-stream", "Cache-Control", "no-cache"],
+    ...["Content-Type", "text/event-stream", "Cache-Control", "no-cache", "X-Accel-Buffering", "no"],
     ...(http1 ? ["Connection", "keep-alive"] : []),
   ]);
   outgoing.flushHeaders();

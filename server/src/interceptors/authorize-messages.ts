@@ -1,4 +1,4 @@
-import type { DescField } from "@bufbuild/protobuf";
+import type { DescField, DescMethod } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
 import {
@@ -14,8 +14,8 @@ import {
 } from "@corvo/transport";
 import type { CallLimits } from "../auth/call-limits.js";
 import type { Directory } from "../auth/key-directory.js";
+import { lacksPermission } from "../auth/permissions.js";
 import { type Identity, type Principal, principalOf } from "../auth/principal.js";
-import { forbidden } from "../auth/refusals.js";
 import { countOf } from "../auth/wire.js";
 
 interface Checks {
@@ -98,8 +98,8 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
           const signedOut = principal.session && checks.lost(principal, access);
           if (signedOut !== undefined) throw signedOut;
           identity.used = true;
-          if (!identity.may(access) || !mayParts(identity, access, request))
-            throw forbidden("insufficient role permissions");
+          const missing = identity.may(access) ? missingPart(identity, access, request) : access;
+          if (missing !== undefined) throw lacksPermission(missing);
           return stream.message(request);
         },
         end: () => stream.end(),
@@ -108,20 +108,21 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
   };
 }
 
-/** Parts of a frame that need the permission of another method: a custom role may allow to fetch but not to enqueue. */
-const frameParts = [
-  {
-    count: countOf(LifecycleStreamRequestSchema.field.acks),
-    access: accessOf(WorkerService.method.ackBatch, restExtensions),
-  },
-  {
-    count: countOf(LifecycleStreamRequestSchema.field.enqueues),
-    access: accessOf(WorkerService.method.enqueueBatch, restExtensions),
-  },
+const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions);
+const workerParts = [
+  { count: countOf(LifecycleStreamRequestSchema.field.acks), access: accessTo(WorkerService.method.ackBatch) },
+  { count: countOf(LifecycleStreamRequestSchema.field.fetchCount), access: accessTo(WorkerService.method.fetchBatch) },
 ];
 
-function mayParts(identity: Identity, { method }: Access, request: Uint8Array): boolean {
-  // All built-in roles that may open the stream may do all of it.
-  if (method !== WorkerService.method.streamLifecycle || identity.grants.length === 0) return true;
-  return frameParts.every(({ count, access }) => identity.may(access) || count(request) === 0);
+/** Returns the rule of a method. Each part of a frame needs the permission of the call that it replaces. */
+export function ruleOfMethod(method: DescMethod): Access {
+  if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
+  const parts = [...workerParts.map(({ access }) => access), accessTo(WorkerService.method.enqueue)];
+  return { ...accessTo(method), parts };
+}
+
+/** The rule that the acks or the fetch of a frame violate. Enqueues are rejected one by one, in `refusesJobsOf`. */
+function missingPart(identity: Identity, { parts }: Access, request: Uint8Array): Access | undefined {
+  if (parts === undefined) return undefined;
+  return workerParts.find(({ count, access }) => !identity.may(access) && count(request) !== 0)?.access;
 }

@@ -1,15 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { Engine } from "@corvo/engine";
-import {
-  type Access,
-  accessOf,
-  type Call,
-  Caller,
-  methodPath,
-  type Route,
-  RpcError,
-  restExtensions,
-} from "@corvo/transport";
+import { type Access, type Call, Caller, methodPath, type Route, RpcError } from "@corvo/transport";
 import { AccessChanges } from "../auth/access-changes.js";
 import { clientAddress, clientNetwork } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
@@ -39,7 +30,7 @@ import type { SignedIn } from "../auth/sso/token-people.js";
 import { RateLimiter } from "../auth/token-buckets.js";
 import { blocked, WrongCredentials } from "../auth/wrong-credentials.js";
 import { AuditLog, type AuditTarget } from "./audit.js";
-import { authorizeMessages } from "./authorize-messages.js";
+import { authorizeMessages, ruleOfMethod } from "./authorize-messages.js";
 
 export interface GuardOptions extends CallLimitOptions {
   /** The engine of shard 0, which has the keys and roles. */
@@ -217,6 +208,15 @@ export class Guard {
     return refusal;
   }
 
+  /** Checks permission and rate limit for `cost` items in a message of an open stream, as if each were a call with this rule. */
+  admitPart(call: Call, access: HttpAccess, cost: number): RpcError | undefined {
+    const principal = principalOf(call)!;
+    const header = (name: string) => call.header(name);
+    const refusal = denied(principal, access);
+    if (refusal !== undefined) return this.deny(principal, refusal, { header, peer: call.peer, access, call });
+    return this.limits.spend(principal, access, cost, header, call.peer);
+  }
+
   noteDenied(principal: Principal, what: string, why: string): void {
     this.options.onDenied?.(principal, what, why);
   }
@@ -311,7 +311,7 @@ export class Guard {
   /** Adds authorization to the routes of Corvo. Throws if a method has no rule. */
   wrap(routes: readonly Route[]): Route[] {
     return routes.map((route) => {
-      const access = accessOf(route.method, restExtensions);
+      const access = ruleOfMethod(route.method);
       this.rules.set(methodPath(route.method), access);
       this.rulesOfMethods.set(route.method, access);
       return { ...route, handler: authorizeMessages(access, route.handler, this) };

@@ -111,8 +111,7 @@ export class Watcher {
     for (const [field, one] of needed) {
       const refusal = denied(who, one);
       if (refusal === undefined) continue;
-      const message = `${refusal.message}: ${one.resource}:${one.action}`;
-      throw refused("FORBIDDEN", message, { field });
+      throw refused("FORBIDDEN", refusal.message, { field });
     }
   }
 

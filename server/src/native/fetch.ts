@@ -11,6 +11,8 @@ import { toRpcError } from "../rpc/context.js";
 export interface FetchQuery {
   queues: string[];
   leaseSeconds: number;
+  /** The worker has no free slot and only fetches ahead, so it must not take the place of a worker that waits. */
+  isOnlyAhead?: boolean;
   workerId: string;
   hostname: string;
 }
@@ -32,7 +34,8 @@ export function fetchHandler(
       if (valid.dryRun) return dryRun(group, call, command);
       checkRoomForResponse(call.principal);
       const query = wish(command.body);
-      return (await fetchJobs(group, call, command, query, waitMs(group.clock, call, query.leaseSeconds))) ?? none;
+      const forMs = query.isOnlyAhead ? 0 : waitMs(group.clock, call, query.leaseSeconds);
+      return (await fetchJobs(group, call, command, query, forMs)) ?? none;
     },
   };
 }

@@ -3,10 +3,19 @@ import { LifecycleStreamResponseReader } from "@corvo/gen/corvo/v1/worker_fast.j
 import {
   AckOutcome,
   EnqueueOutcome,
+  type FrameError,
+  FrameErrorSchema,
   LifecycleStreamRequestSchema,
   LifecycleStreamResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type FrameCheck, type Refusal, requestHash, type ValidationOptions } from "@corvo/protocol";
+import {
+  type FrameCheck,
+  type FrameFaults,
+  limits,
+  type Refusal,
+  requestHash,
+  type ValidationOptions,
+} from "@corvo/protocol";
 
 const reader = new LifecycleStreamResponseReader();
 
@@ -21,6 +30,13 @@ export class FrameReport {
   /** Hash of the whole frame, if it can be retried. */
   readonly requestHash: Uint8Array | undefined;
   readonly waitMs: number;
+  /** How many jobs its worker can start at once. Undefined: the frame does not say. */
+  readonly freeSlots: number | undefined;
+  /** The client can send the frame again, as our SDKs do. */
+  readonly hasRetryId: boolean;
+  /** Why the new jobs of the frame were taken out. Undefined: they were not. */
+  readonly jobsRefused: Refusal | undefined;
+  private readonly faults: FrameFaults | undefined;
   readonly fetchOnly: boolean;
   readonly hasWork: boolean;
   private readonly requestIdHi: number;
@@ -29,32 +45,35 @@ export class FrameReport {
   private readonly refusedEnqueues: readonly number[];
   readonly fetches: boolean;
   private readonly enqueues: number;
+  private readonly refusedJobs: number;
 
   constructor(
     private readonly check: FrameCheck,
     request: Uint8Array,
     options: ValidationOptions,
     /** Why the new jobs of this valid frame are refused. Undefined: they are not. */
-    refusesJobs: (frame: Uint8Array) => Refusal | undefined,
+    refusesJobs: (frame: Uint8Array, jobs: number) => Refusal | undefined,
   ) {
     this.refused = check.check(request, options);
     this.refusedAcks = check.refusedAcks;
     this.refusedEnqueues = check.refusedEnqueues;
     this.error = check.error;
+    this.faults = check.faults;
     this.body = check.bytes;
-    const noNewWork = !this.refused && check.frame.enqueuesCount > 0 ? refusesJobs(check.bytes) : undefined;
-    if (noNewWork) {
-      const count = check.frame.enqueuesCount + check.refusedEnqueues.length;
-      this.refusedEnqueues = Array.from({ length: count }, (_, i) => i);
-      this.error ||= `enqueue: ${noNewWork.message}`;
+    const jobs = this.refused ? 0 : check.frame.enqueuesCount;
+    this.jobsRefused = jobs > 0 ? refusesJobs(check.bytes, jobs) : undefined;
+    this.refusedJobs = this.jobsRefused ? jobs : 0;
+    if (this.jobsRefused) {
+      this.error ||= `enqueue: ${this.jobsRefused.message}`;
       this.body = withoutEnqueues(check.bytes);
       check.check(this.body, options);
     }
     const frame = check.frame;
     this.requestIdHi = frame.requestIdHi;
     this.requestIdLo = frame.requestIdLo;
-    this.requestHash =
-      frame.retryIdEnd > frame.retryIdStart ? requestHash(LifecycleStreamRequestSchema, this.body) : undefined;
+    this.hasRetryId = frame.retryIdEnd > frame.retryIdStart;
+    this.freeSlots = frame.hasFreeSlots ? frame.freeSlots : undefined;
+    this.requestHash = this.hasRetryId ? requestHash(LifecycleStreamRequestSchema, this.body) : undefined;
     this.waitMs = frame.waitMs;
     this.fetches = frame.fetchCount > 0;
     this.enqueues = frame.enqueuesCount;
@@ -104,9 +123,17 @@ export class FrameReport {
     return toBinary(LifecycleStreamRequestSchema, message);
   }
 
-  /** True if the frame contains a fetch and nothing was leased, completed or added. Its response is delayed. */
+  /**
+   * True if the frame contains a fetch and nothing was leased, completed or added. Its response is delayed, so that its
+   * client does not spin. A worker that reports its free slots waits for jobs with a frame of its own instead.
+   */
   isIdle(answer: Uint8Array): boolean {
-    return this.fetches && this.enqueues === 0 && reader.read(answer, 0, answer.length).acked === 0;
+    return (
+      this.fetches &&
+      this.freeSlots === undefined &&
+      this.enqueues === 0 &&
+      reader.read(answer, 0, answer.length).acked === 0
+    );
   }
 
   /**
@@ -121,8 +148,26 @@ export class FrameReport {
       : create(LifecycleStreamResponseSchema, { requestId: this.requestId });
     const validationError = this.error;
     const engineError = message.error;
-    for (const at of this.refusedAcks) message.outcomes.splice(at, 0, AckOutcome.REFUSED);
-    for (const at of this.refusedEnqueues) message.enqueueOutcomes.splice(at, 0, EnqueueOutcome.REFUSED);
+    if (this.jobsRefused) {
+      message.enqueueOutcomes = Array(this.refusedJobs).fill(EnqueueOutcome.REFUSED);
+      message.enqueueErrors = Array(this.refusedJobs).fill(frameError(this.jobsRefused));
+    }
+    const { ack = [], fetch = [], enqueue = [] } = this.faults ?? {};
+    [message.outcomes, message.ackErrors] = withInvalid(
+      message.outcomes,
+      message.ackErrors,
+      AckOutcome.REFUSED,
+      this.refusedAcks,
+      ack,
+    );
+    [message.enqueueOutcomes, message.enqueueErrors] = withInvalid(
+      message.enqueueOutcomes,
+      message.enqueueErrors,
+      EnqueueOutcome.REFUSED,
+      this.refusedEnqueues,
+      enqueue,
+    );
+    if (fetch.length > 0) message.fetchError = frameError(fetch[0]);
     const isValidationFirst =
       partOf(validationError) === partOf(engineError)
         ? this.refusedEnqueues[0] === message.enqueueOutcomes.indexOf(EnqueueOutcome.REFUSED)
@@ -136,11 +181,40 @@ export class FrameReport {
    * what is invalid: its client sends the frame again.
    */
   refusedAnswer(refusal: Refusal): Uint8Array {
-    const what = this.fetches ? "fetch" : this.enqueues > 0 ? "enqueue" : "ack";
+    const what = this.fetches ? "fetch" : this.enqueues + this.refusedJobs > 0 ? "enqueue" : "ack";
     this.error = `${refusal.reason === "OVERLOADED" ? "OVERLOADED: " : ""}${what}: ${refusal.message}`;
     const { requestId, error } = this;
-    return toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, { requestId, error }));
+    const response = create(LifecycleStreamResponseSchema, { requestId, error, frameError: frameError(refusal) });
+    return toBinary(LifecycleStreamResponseSchema, response);
   }
+}
+
+function frameError({ code, message, reason, field, retryAfterMs }: Refusal): FrameError {
+  return create(FrameErrorSchema, { code, message, reason, field, retryAfterMs });
+}
+
+/** Inserts the items that validation took out, at their `positions`, into the outcomes and errors of the executed ones. */
+function withInvalid<Outcome>(
+  executed: Outcome[],
+  executedErrors: FrameError[],
+  refused: Outcome,
+  positions: readonly number[],
+  faults: readonly Refusal[],
+): [Outcome[], FrameError[]] {
+  const outcomes: Outcome[] = [];
+  const errors: FrameError[] = [];
+  for (let at = 0, invalid = 0, failed = 0; at < executed.length + positions.length; at++) {
+    if (positions[invalid] === at) {
+      outcomes.push(refused);
+      // A list that is far too long must not get an even longer response.
+      if (invalid < limits.itemsMax) errors.push(frameError(faults[invalid] ?? faults[0]));
+      invalid++;
+    } else {
+      outcomes.push(executed[at - invalid]);
+      if (outcomes[at] === refused) errors.push(executedErrors[failed++]);
+    }
+  }
+  return [outcomes, errors];
 }
 
 /** Order in which the parts of a frame are processed. Only the first error is reported. */

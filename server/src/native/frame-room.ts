@@ -1,8 +1,13 @@
-import { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type Refusal, refuse, requestHash, Verb } from "@corvo/protocol";
-import type { Call } from "@corvo/transport";
+import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Reason, type Refusal, refuse, requestHash, Verb } from "@corvo/protocol";
+import { accessOf, type Call, type RpcError, restExtensions } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { callerOf, namespaceOfJobs } from "../rpc/context.js";
+
+const enqueueAccess = accessOf(WorkerService.method.enqueue, restExtensions);
+const asRefusal = ({ reason, message, more }: RpcError): Refusal =>
+  refuse(reason as Reason, message, { retryAfterMs: more.retryAfterMs });
 
 const refusedBefore = refuse(
   "REQUEST_ID_REUSED",
@@ -10,11 +15,19 @@ const refusedBefore = refuse(
 );
 
 /**
- * Why a valid frame is executed without its new jobs. Undefined: with them. A repeated frame is treated as it was the first time, whether
- * memory and disk have room now or not, so that it gets its first response.
+ * Why a valid frame is executed without its new jobs. Undefined: with them. The jobs need what single enqueues need: the
+ * permission, the caller's rate limit, and room in memory and on disk. A repeated frame is treated as it was the first time,
+ * whether there is room now or not, so that it gets its first response.
  */
-export function refusesJobsOf({ replica }: Group, call: Call, frame: Uint8Array): Refusal | undefined {
-  const full = replica.refusesNewWork(namespaceOfJobs(call));
+export function refusesJobsOf(
+  { replica, guard }: Group,
+  call: Call,
+  frame: Uint8Array,
+  jobs: number,
+): Refusal | undefined {
+  const denied = principalOf(call) && guard.admitPart(call, enqueueAccess, jobs);
+  if (denied?.reason === "FORBIDDEN") return asRefusal(denied);
+  const full = (denied && asRefusal(denied)) ?? replica.refusesNewWork(namespaceOfJobs(call));
   const { namespace } = callerOf(call);
   if (!replica.engine.remembers(Verb.LIFECYCLE, namespace, frame)) return full;
   const hash = requestHash(LifecycleStreamRequestSchema, frame);

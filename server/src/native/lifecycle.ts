@@ -3,7 +3,14 @@ import type { Reads } from "@corvo/engine";
 import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, sleep, Verb } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
-import { type BidiHandler, type BidiStream, type Call, hasRoomForResponse, type MessageSink } from "@corvo/transport";
+import {
+  type BidiHandler,
+  type BidiStream,
+  type Call,
+  hasRoomForResponse,
+  isSingleExchange,
+  type MessageSink,
+} from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Cluster } from "../cluster/cluster.js";
@@ -38,6 +45,8 @@ export function lifecycleHandler(context: Group, counters: StreamCounters): Bidi
   const slots = new Slots(context.options.framesInFlightMax, counters);
   const enter = (call: Call): (() => void) | undefined => {
     try {
+      // A single frame in a POST is what clients fall back to when there is no room for a stream.
+      if (isSingleExchange(call.header("content-type"))) return undefined;
       return context.open.lifecycleStreams?.enter(call);
     } catch (refusal) {
       counters.overloaded++;
@@ -159,10 +168,13 @@ class LifecycleStream implements BidiStream {
         checkHost: hostCheck(options),
         checkedJson: checked,
       },
-      (frame) => refusesJobsOf(this.context, this.call, frame),
+      (frame, jobs) => refusesJobsOf(this.context, this.call, frame, jobs),
     );
     if (report.refused) throw toRpcError(report.refused);
     try {
+      // The client then sends the same frame again, which is safe even if an earlier copy of it is still on its way.
+      if (!report.hasWork && report.jobsRefused?.reason === "RATE_LIMITED")
+        return await this.answer(report, report.refusedAnswer(report.jobsRefused));
       if (!report.hasWork) return await this.answer(report, report.answer(undefined));
       const turn = this.slots.take(this.namespace);
       if (turn) await turn;
@@ -183,7 +195,9 @@ class LifecycleStream implements BidiStream {
    * Sends the response of a frame. Copies `bytes` before it returns. Returns a promise if the stream has to wait.
    */
   private answer(report: FrameReport, bytes: Uint8Array): void | Promise<void> {
-    this.strikes = report.error !== "" && !report.error.startsWith("OVERLOADED:") ? this.strikes + 1 : 0;
+    // Frames with a retry ID merge the calls of many callers, who must not be slowed down by each other's mistakes.
+    const isStrike = report.error !== "" && !report.error.startsWith("OVERLOADED:") && !report.hasRetryId;
+    this.strikes = isStrike ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
   }
 
@@ -306,7 +320,12 @@ class LifecycleStream implements BidiStream {
         if (report.fetches) tracing.jobs?.fetchedByFrame(this.traceparent, this.lastFrameMs, bytes);
       };
       if (report.fetchOnly)
-        return this.fetch(report, query, idleMs, { granted: endSpans, answer: resolve, refused, idle });
+        return this.fetch(report, query, report.freeSlots === 0 ? 0 : idleMs, {
+          granted: endSpans,
+          answer: resolve,
+          refused,
+          idle,
+        });
       this.context.replica.submit(query.command, {
         answer: (bytes, granted) => {
           endSpans(bytes);

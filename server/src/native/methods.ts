@@ -47,6 +47,7 @@ function queryOf(reader: FetchRequestReader | FetchBatchRequestReader): (body: U
       text.toString("utf8", r.workerIdStart, r.workerIdEnd),
       text.toString("utf8", r.hostnameStart, r.hostnameEnd),
     ];
-    return { queues, leaseSeconds: r.leaseDuration, workerId, hostname };
+    const isOnlyAhead = "freeSlots" in r && r.hasFreeSlots && r.freeSlots === 0;
+    return { queues, isOnlyAhead, leaseSeconds: r.leaseDuration, workerId, hostname };
   };
 }

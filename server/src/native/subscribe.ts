@@ -27,6 +27,7 @@ export function subscribeHandler(group: Group): ServerStreamHandler {
       const after =
         wish.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(wish.lastEventId);
       setLogIndex(call, group.replica.engine.appliedIndex);
+      call.addHeader("x-accel-buffering", "no"); // otherwise nginx holds events back until its buffer is full
       const leave = group.open.eventStreams.enter(call);
       return new Promise<void>((resolve) => {
         let waiting = false;

@@ -9,8 +9,10 @@ import {
   everyMs,
   isRefusal,
   limits,
+  nodeRequestIdPrefix,
   type Refusal,
   refuse,
+  sdkRequestIdPrefix,
   type ValidationOptions,
   type ValidRequest,
   Verb,
@@ -61,7 +63,7 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
       const version = versionOf(request.schedules);
       const repeatAfterMs = limits.scheduleSetRepeatMs;
       // Every worker repeats its declaration, which must not cost a log entry each time.
-      const isPlain = !request.force && !request.validateOnly && request.requestId === "";
+      const isPlain = !request.force && !request.validateOnly && !isChosenId(request.requestId);
       if (isPlain && readsOf(group, call).isScheduleSetAt(request.name, version))
         return { inEffect: true, repeatAfterMs };
       const schedules = request.schedules.map((one) => ({ ...one, set: "", principal: principalName(call) }));
@@ -102,6 +104,11 @@ function validateSet(request: Uint8Array, options: ValidationOptions): ValidRequ
 
 function timingFault({ cron, timezone }: pb.PutScheduleRequest) {
   return calendarFault(intervalMs(cron) > 0 ? "* * * * *" : cron, timezone);
+}
+
+/** Reports whether an application chose this request ID. SDKs and followers add one to every call. */
+function isChosenId(id: string): boolean {
+  return id !== "" && !id.startsWith(sdkRequestIdPrefix) && !id.startsWith(nodeRequestIdPrefix);
 }
 
 /** Identifies a list of schedules by its content, whatever its order and whoever declares it. */

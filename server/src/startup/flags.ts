@@ -152,7 +152,7 @@ export const serverFlags: readonly ServerFlag[] = [
   {
     name: "stream-max-fps",
     kind: "int",
-    default: "500",
+    default: "0",
     min: 0,
     max: 1_000_000,
     description: "maximum number of frames per second and stream; 0: no limit",

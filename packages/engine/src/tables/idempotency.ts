@@ -1,4 +1,4 @@
-import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix, sdkRequestIdPrefix } from "@corvo/protocol";
 import { type Arena, TextKind } from "./arena.js";
 import { HashIndex, hashBytes, sameBytes } from "./hash-index.js";
 import { Pages } from "./pages.js";
@@ -19,9 +19,13 @@ enum I {
 
 /** Where the ID starts in a key. */
 const idStart = 3;
-const ofNode = new TextEncoder().encode(nodeRequestIdPrefix);
-/** Above the numbers of all namespaces. */
-const sharesOfNodes = 65_536;
+/**
+ * Nodes and SDKs give every request an ID, thousands a second. Each kind has its own share of a namespace, so that they
+ * cannot push out the IDs that applications chose, and rely on for an hour.
+ */
+const generatedPrefixes = [nodeRequestIdPrefix, sdkRequestIdPrefix].map((prefix) => new TextEncoder().encode(prefix));
+/** The number of a share is that of its namespace, plus this for each kind of ID before its own. */
+const sharesPerKind = 65_536;
 
 /** The memory of an entry beside its text: its row, the header of the text, and its place in the index. */
 const entryOverheadBytes = 56;
@@ -29,7 +33,16 @@ const entryOverheadBytes = 56;
 /** Size of the hash of a request. */
 export const requestHashBytes = 16;
 
-/** What a namespace has in the table, with IDs of its clients or with those that nodes gave. */
+/** Returns 0 for an ID of an application, and a higher number for each generated kind. */
+function kindOfId(key: Uint8Array, keyBytes: number): number {
+  for (let i = 0; i < generatedPrefixes.length; i++) {
+    const prefix = generatedPrefixes[i];
+    if (sameBytes(key, idStart, Math.min(keyBytes, idStart + prefix.length), prefix, 0, prefix.length)) return i + 1;
+  }
+  return 0;
+}
+
+/** What a namespace has in the table, with one kind of IDs. */
 interface Share {
   oldest: number;
   newest: number;
@@ -41,7 +54,7 @@ interface Share {
  * Requests that carried a request ID, with their answers. Text of an entry: key (verb, namespace, ID), hash of the request, answer.
  * An entry goes after `limits.requestIdKeepMs` of log time. When there are more than `limits.requestIdsMax`, or their texts are more than
  * `limits.requestIdBytesKept`, the oldest of the share that takes most goes: so no namespace pushes
- * out what others need, and no node what clients need.
+ * out what others need, and no node or SDK what applications need.
  * Invariant: `text` 0 means that the row is free.
  */
 export class IdempotencyTable extends Pages {
@@ -109,8 +122,7 @@ export class IdempotencyTable extends Pages {
     const entry = this.allocate();
     this.setNum(entry, F.atMs, atMs);
     this.setInt(entry, I.keyBytes, keyBytes);
-    const isOfNode = sameBytes(key, idStart, Math.min(keyBytes, idStart + ofNode.length), ofNode, 0, ofNode.length);
-    this.setInt(entry, I.share, namespace + (isOfNode ? sharesOfNodes : 0));
+    this.setInt(entry, I.share, namespace + kindOfId(key, keyBytes) * sharesPerKind);
     this.setInt(entry, I.text, this.arena.put(TextKind.remembered, entry, this.scratch, 0, bytes) | 0);
     this.append(entry);
     this.index.add(hashBytes(this.seed, key, 0, keyBytes), entry);
@@ -178,7 +190,7 @@ export class IdempotencyTable extends Pages {
   /** Forgets the entries of all namespaces that are not accepted. */
   keepOnly(isKept: (namespace: number) => boolean): void {
     for (const [number, share] of this.shares)
-      if (!isKept(number % sharesOfNodes)) while (share.entries > 0) this.forgetEntry(share.oldest);
+      if (!isKept(number % sharesPerKind)) while (share.entries > 0) this.forgetEntry(share.oldest);
   }
 
   /** Forgets the oldest entry of a share. */

@@ -1,4 +1,4 @@
-import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix, sdkRequestIdPrefix } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Dice } from "../../test/dice.js";
 import { Arena, segmentBytes, TextKind } from "./arena.js";
@@ -297,19 +297,19 @@ test("remembered requests: the oldest go when there are too many of them, or the
   expect([known(), table.newest]).toEqual([[3], table.oldest]);
 });
 
-test("remembered requests: IDs that nodes gave to the calls of a namespace do not push out those of its clients", () => {
-  const table = new IdempotencyTable(new Arena(), 7, 10);
-  const keyOf = (id: string): Uint8Array => new TextEncoder().encode(`\0\0\0${id}`);
-  const add = (id: string): void =>
-    table.add(0, keyOf(id), keyOf(id).length, new Uint8Array(16), 0, new Uint8Array(1), 0, 1, 1);
-  const known = (id: string): boolean => table.find(keyOf(id), keyOf(id).length) !== -1;
-  for (const id of ["a", "b", "c"]) add(id);
-  for (let n = 0; n < 100; n++) add(`${nodeRequestIdPrefix}${n}`);
-  expect(["a", "b", "c", `${nodeRequestIdPrefix}99`, `${nodeRequestIdPrefix}92`].map(known)).toEqual([
-    ...[true, true, true],
-    ...[true, false],
-  ]);
-});
+test.each([nodeRequestIdPrefix, sdkRequestIdPrefix])(
+  "remembered requests: IDs with %s do not push out those of applications",
+  (prefix) => {
+    const table = new IdempotencyTable(new Arena(), 7, 10);
+    const keyOf = (id: string): Uint8Array => new TextEncoder().encode(`\0\0\0${id}`);
+    const add = (id: string): void =>
+      table.add(0, keyOf(id), keyOf(id).length, new Uint8Array(16), 0, new Uint8Array(1), 0, 1, 1);
+    const known = (id: string): boolean => table.find(keyOf(id), keyOf(id).length) !== -1;
+    for (const id of ["a", "b", "c"]) add(id);
+    for (let n = 0; n < 100; n++) add(`${prefix}${n}`);
+    expect(["a", "b", "c", `${prefix}99`, `${prefix}92`].map(known)).toEqual([...[true, true, true], ...[true, false]]);
+  },
+);
 
 test("a rate is a number when it is read after a long pause", () => {
   const meter = new RateMeter(10_000);

@@ -60,6 +60,8 @@ export interface Fetcher {
   hostnameStart: number;
   hostnameEnd: number;
   leaseDuration: number;
+  hasFreeSlots?: boolean;
+  freeSlots?: number;
 }
 
 /** FetchResponse has the fields of FetchBatchJob with numbers that are higher by one, except the fence. */
@@ -114,7 +116,8 @@ export function overBudget(s: State, r: Fetcher): Refusal | undefined {
  * Leases up to `countMax` jobs. Skips a queue that is paused, has reached its limit of active jobs, or has reached its
  * throttle. Otherwise jobs are leased by priority, then in the order in which they were added. Jobs that a budget
  * blocks are held instead, and jobs that must be kept apart from the worker's other jobs are postponed. A worker that
- * gets at least one job is registered. Large jobs end the fetch early (see `fetchBytesMax` and `tagWorkMax`).
+ * gets at least one job is registered. Beyond the worker's free slots, a queue gives jobs only until one must not be
+ * fetched ahead. Large jobs end the fetch early (see `fetchBytesMax` and `tagWorkMax`).
  */
 export function grant(s: State, r: Fetcher, countMax: number, write: (row: number) => void): void {
   const leaseMs = Math.min(r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault, limits.leaseMsMax);
@@ -123,6 +126,7 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
   let skipsLeft = budgetJobsMax;
   // The highest suspicion among the jobs of this fetch. Nothing else is known about a worker without a name.
   let fetchedSuspicion: number = Suspicion.none;
+  const freeSlots = r.hasFreeSlots ? r.freeSlots! : countMax;
   const { memo, grants } = s;
   grants.start = s.out.pos;
   for (let i = 0; i < r.queuesCount && s.granted < countMax && memo.leasedBytes < fetchBytesMax; i++) {
@@ -136,6 +140,7 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
         return;
       }
       const row = headOf(queue);
+      if (s.granted >= freeSlots && !mayWaitInWorker(s, row, queue)) break;
       const reason = budgets ? mustHold(s, row, queue, verdict) : undefined;
       const suspicion = s.jobs.suspicion(row);
       const mustWait =
@@ -159,6 +164,19 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
       grants.end = s.out.pos;
     }
   }
+}
+
+/**
+ * Reports whether a job may be fetched ahead. If the worker crashes, such a job loses an attempt without having run, so
+ * it must have another one. A suspect would be isolated by a crash that it did not cause.
+ */
+function mayWaitInWorker({ jobs }: State, row: number, queue: Queue): boolean {
+  return jobs.attempt(row) + 1 < jobs.maxRetries(row) && jobs.suspicion(row) === Suspicion.none && !mustStartNow(queue);
+}
+
+/** A throttle counts fetches. Jobs that waited in a worker would start together, and so exceed its rate. */
+function mustStartNow(queue: Queue): boolean {
+  return queue.throttle !== undefined;
 }
 
 /** Size of the stored text of a job. The same on all replicas, also on those that write no answer. */
@@ -233,6 +251,7 @@ function sameQueues(worker: Worker, r: Fetcher): boolean {
 export function writeLeasedItem(s: State, row: number, tag: number): void {
   const at = beginMessage(s.out, tag, itemBytesGuess);
   writeLeased(s, row, 0);
+  if (mustStartNow(s.queues.of(s.jobs.queue(row)))) putBool(s.out, FetchBatchJobTag.startNow, true);
   itemBytesGuess = endMessage(s.out, at);
 }
 let itemBytesGuess = 300;

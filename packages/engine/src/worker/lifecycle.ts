@@ -1,11 +1,11 @@
-import { putInt32, putPackedInt32, putText, putUint64Parts } from "@corvo/gen/corvo/fast/runtime.js";
+import { putInt32, putPackedInt32, putText, putUint64, putUint64Parts } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckBatchItemReader,
   EnqueueRequestReader,
   LifecycleStreamRequestReader,
   LifecycleStreamResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, limits, putFrameError, type Refusal, refuse } from "@corvo/protocol";
 import { dependenciesUnknown, parentRefusal } from "../batch/dependencies.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup } from "../state/command.js";
@@ -26,8 +26,8 @@ const enqueueOutcomes = new Int32Array(limits.itemsMax);
 
 /**
  * Executes one frame: first acks, then the fetch, then the enqueues, so that the fetch benefits from completed jobs but
- * does not get the new ones. An error in one part does not stop the others: `error` contains the first one, and each
- * item has an outcome. If it stops among the acks, the fetch and the enqueues are left too: see `restOf`.
+ * does not get the new ones. An error in one part does not stop the others: `error` contains the first one, each
+ * item has an outcome, and each rejected part has its own error. If it stops among the acks, the fetch and the enqueues are left too: see `restOf`.
  */
 export function lifecycle(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
@@ -42,6 +42,10 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   if (s.answering && (r.requestIdLo | r.requestIdHi) !== 0)
     putUint64Parts(w, LifecycleStreamResponseTag.requestId, r.requestIdLo, r.requestIdHi);
   let error = "";
+  const fail = (part: string, tag: number | undefined, refusal: Refusal): void => {
+    error ||= `${part}: ${refusal.message}`;
+    if (s.answering && tag !== undefined) putFrameError(w, tag, refusal);
+  };
 
   let acked = 0;
   let i = 0;
@@ -59,11 +63,11 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
         if (accepted(outcome)) acked++;
       } else {
         ackOutcomes[i] = outcomeOf(outcome);
-        error ||= `ack: ${outcome.message}`;
+        fail("ack", ackOutcomes[i] === AckOutcome.refused ? LifecycleStreamResponseTag.ackErrors : undefined, outcome);
       }
     } catch (cause) {
       ackOutcomes[i] = AckOutcome.refused;
-      error ||= `ack: ${badMessage(cause).message}`;
+      fail("ack", LifecycleStreamResponseTag.ackErrors, badMessage(cause));
     }
   }
 
@@ -75,7 +79,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   runContinuations(s); // this frame can fetch the jobs that its acks add
   if (r.fetchCount > 0 && !stops) {
     const refusal = checkFetcher(r) ?? overBudget(s, r);
-    if (refusal !== undefined) error ||= `fetch: ${refusal.message}`;
+    if (refusal !== undefined) fail("fetch", LifecycleStreamResponseTag.fetchError, refusal);
     else grant(s, r, Math.min(r.fetchCount, limits.itemsMax), writeJob(s));
   }
   if (s.answering && acked > 0) putInt32(w, LifecycleStreamResponseTag.acked, acked);
@@ -84,7 +88,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
     const inserted = enqueueItem(s, r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]);
     if ("refused" in inserted) {
       enqueueOutcomes[i] = EnqueueOutcome.refused;
-      error ||= `enqueue: ${inserted.message}`;
+      fail("enqueue", LifecycleStreamResponseTag.enqueueErrors, inserted);
       continue;
     }
     enqueueOutcomes[i] = inserted.outcome;
@@ -95,6 +99,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   if (error !== "") putText(w, LifecycleStreamResponseTag.error, error);
   putPackedInt32(w, LifecycleStreamResponseTag.outcomes, ackOutcomes, acksDone);
   putPackedInt32(w, LifecycleStreamResponseTag.enqueueOutcomes, enqueueOutcomes, enqueues);
+  if (enqueues > 0) putUint64(w, LifecycleStreamResponseTag.logIndex, s.appliedIndex);
   return undefined;
 }
 

@@ -46,7 +46,7 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   change.checkpointStart = r.checkpointJsonStart;
   change.checkpointEnd = r.checkpointJsonEnd;
   change.facts = factsOf(s, row, facts);
-  if (!r.cancel) facts.releases++;
+  if (!r.cancel && !r.unstarted) facts.releases++;
   facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
   return change;
 }

@@ -132,6 +132,8 @@ function joinAcks(
 function joinFrames(w: Writer, answers: readonly Uint8Array[]): void {
   const tags = LifecycleStreamResponseTag;
   const joined: number[] = [tags.acked, tags.outcomes, tags.error].map((tag) => tag >> 3);
+  for (const answer of answers.slice(0, -1))
+    for (const field of messageParts(answer, 1)) if (numberOf(field) === tags.ackErrors >> 3) append(w, field);
   for (const field of messageParts(answers.at(-1)!, 1)) if (!joined.includes(numberOf(field))) append(w, field);
   joinAcks(w, answers, frameAnswer, tags);
   for (const answer of answers) {

@@ -15,6 +15,7 @@ import { mustBeUtf8, textViolation } from "./fields.js";
 import {
   defaultOptions,
   malformed,
+  refusalOf,
   rewrite,
   type ValidationOptions,
   type Violation,
@@ -24,6 +25,8 @@ import {
 const nothing = new Uint8Array(0);
 /** The reader of a stream keeps room for lists of this length. */
 const keptItemsMax = 1024;
+
+export type FrameFaults = Record<"frame" | "ack" | "fetch" | "enqueue", Refusal[]>;
 
 /**
  * Validates `corvo.v1.LifecycleStreamRequest`: one frame. Invalid items do not make the whole frame invalid. One
@@ -41,6 +44,8 @@ export class FrameCheck {
   refusedAcks: number[] = [];
   /** Positions of invalid jobs in the received frame, ascending. */
   refusedEnqueues: number[] = [];
+  /** The errors of the invalid parts, in the order of the frame. A list with too many items has one error for all. */
+  faults: FrameFaults | undefined;
   /** True: the fetch is invalid, so the logged frame has none. That is no error if it asks for no jobs. */
   refusedFetch = false;
   /** One of its jobs depends on other jobs. */
@@ -57,6 +62,7 @@ export class FrameCheck {
       this.frame = new LifecycleStreamRequestReader();
     this.bytes = this.frame.buf = nothing;
     this.error = "";
+    this.faults = undefined;
     if (this.refusedAcks.length > 0) this.refusedAcks = [];
     if (this.refusedEnqueues.length > 0) this.refusedEnqueues = [];
   }
@@ -84,6 +90,7 @@ export class FrameCheck {
   /** False: the frame is not canonical and must be encoded again. */
   private inspect(options: ValidationOptions): boolean {
     this.error = "";
+    this.faults = undefined;
     if (this.refusedAcks.length > 0) this.refusedAcks = [];
     if (this.refusedEnqueues.length > 0) this.refusedEnqueues = [];
     this.refusedFetch = false;
@@ -150,7 +157,9 @@ export class FrameCheck {
     return true;
   }
 
-  private fail(part: string, fault: Violation): void {
+  private fail(part: keyof FrameFaults, fault: Violation): void {
+    this.faults ??= { frame: [], ack: [], fetch: [], enqueue: [] };
+    this.faults[part].push(refusalOf(fault));
     if (this.error === "") this.error = `${part}: ${fault.text}`;
   }
 
@@ -170,6 +179,7 @@ export class FrameCheck {
         putRange(w, LifecycleStreamRequestTag.hostname, buf, r.hostnameStart, r.hostnameEnd);
       if (r.leaseDuration !== 0) putInt32(w, LifecycleStreamRequestTag.leaseDuration, r.leaseDuration);
       if (r.fetchCount !== 0) putInt32(w, LifecycleStreamRequestTag.fetchCount, r.fetchCount);
+      if (r.hasFreeSlots) putUint32(w, LifecycleStreamRequestTag.freeSlots, r.freeSlots);
     }
     copyAllBut(this.refusedAcks, r.acksCount, (i) =>
       putRange(w, LifecycleStreamRequestTag.acks, buf, r.acksStart[i], r.acksEnd[i]),

@@ -113,6 +113,8 @@ export interface FetchFrom {
   workerId: string;
   hostname: string;
   leaseSeconds: number;
+  /** Only for batches and frames. Undefined: every job can start at once. */
+  freeSlots?: number;
 }
 
 export interface HeartbeatUpdate {
@@ -215,6 +217,7 @@ export type Command = { requestId?: RequestId; namespace?: string; allNamespaces
       cancel?: boolean;
       reason?: string;
       countAttempt?: boolean;
+      unstarted?: boolean;
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
   | ({ verb: "lifecycle"; correlation: number; fetchCount: number; acks: AckItem[]; enqueues: NewJob[] } & FetchFrom)
@@ -298,6 +301,8 @@ export interface Grant {
   note: string;
   releases: number;
   fence: number;
+  /** Only in batches and frames, and only if it is true. */
+  startNow?: true;
 }
 
 export type EnqueueStatus = "pending" | "scheduled" | "duplicate" | "refused";

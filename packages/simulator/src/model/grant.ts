@@ -39,6 +39,9 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       queue && job && grants.length < countMax && open(state, queue);
       job = head(queue)
     ) {
+      const isLastAttempt = job.attempt + 1 >= job.maxRetries;
+      const isAhead = grants.length >= (from.freeSlots ?? Infinity);
+      if (isAhead && (isLastAttempt || job.suspicion || queue.rateLimit > 0)) break;
       const reason = mustHold(state, job);
       if (reason) {
         holdForBudget(state, job, reason, "spent");
@@ -84,6 +87,11 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
   return grants;
 }
 
+/** Batches and frames mark the jobs of throttled queues. */
+export function withStartNow(state: State, grants: Grant[]): Grant[] {
+  return grants.map((one) => (state.queues.get(one.queue)!.rateLimit > 0 ? { ...one, startNow: true } : one));
+}
+
 function grantOf(job: Job): Grant {
   const { id, queue, payload, attempt, maxRetries, checkpoint, tags, fence, note, releases } = job;
   const agent = job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
@@ -113,6 +121,7 @@ export function repeated(state: State, first: Outcome): Outcome {
       return state.allNamespaces || namespaceOf(job.queue) === state.namespace ? [grantOf(job)] : [];
     });
   if (first.kind === "fetched") return { ...first, job: stillLeased(first.job ? [first.job] : [])[0] };
-  if (first.kind === "fetchedBatch" || first.kind === "frame") return { ...first, jobs: stillLeased(first.jobs) };
+  if (first.kind === "fetchedBatch" || first.kind === "frame")
+    return { ...first, jobs: withStartNow(state, stillLeased(first.jobs)) };
   return first;
 }

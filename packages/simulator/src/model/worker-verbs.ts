@@ -4,7 +4,7 @@ import { replayed } from "./agent.js";
 import { charge, fetchRefusal, holdForBudget, isReport, perJobBudget } from "./budgets.js";
 import type { Command, EnqueueStatus, NewJob, Outcome, UsageReport } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
-import { grant, workerKey } from "./grant.js";
+import { grant, withStartNow, workerKey } from "./grant.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import type { Job, State } from "./state.js";
 import { cannotJoin, completeWhenDone, follow, openBatch } from "./workflows.js";
@@ -40,7 +40,7 @@ export function fetchBatch(state: State, command: Of<"fetchBatch">): Outcome {
   return (
     fetchRefusal(state, command.queues) ?? {
       kind: "fetchedBatch",
-      jobs: grant(state, command, Math.min(10_000, Math.max(1, command.count))),
+      jobs: withStartNow(state, grant(state, command, Math.min(10_000, Math.max(1, command.count)))),
     }
   );
 }
@@ -86,7 +86,7 @@ export function lifecycle(state: State, command: Of<"lifecycle">): Outcome {
   return {
     kind: "frame",
     correlation: command.correlation,
-    jobs,
+    jobs: withStartNow(state, jobs),
     acked,
     ackStatuses,
     error: errors[0] ?? "",
@@ -182,7 +182,7 @@ export function release(state: State, command: Of<"release">): Outcome {
     state.ended(job, "cancelled");
     return { kind: "released", status: "cancelled" };
   }
-  job.releases++;
+  if (!command.unstarted) job.releases++;
   if (!command.countAttempt) job.attempt--;
   state.endLease(job);
   if (command.delayMs) {

@@ -186,6 +186,7 @@ function grantOf(from: worker.FetchBatchJob | worker.FetchResponse): Grant {
     releases,
   } = from;
   return {
+    ...("startNow" in from && from.startNow && { startNow: true }),
     jobId,
     queue,
     payload: payloadJson,

@@ -69,7 +69,7 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
   })),
   fetchBatch: codec(
     worker.FetchBatchRequestSchema,
-    (command: Of<"fetchBatch">) => ({ ...fetchInit(command), count: command.count }),
+    (command: Of<"fetchBatch">) => ({ ...fetchInit(command), count: command.count, freeSlots: command.freeSlots }),
     (message) => ({ verb: "fetchBatch", count: message.count, ...fetchFrom(message) }),
   ),
   ack: codec(
@@ -125,7 +125,7 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
   ),
   release: codec(
     worker.ReleaseRequestSchema,
-    ({ jobId, checkpoint, fence, delayMs, cancel, reason, countAttempt }: Of<"release">) => ({
+    ({ jobId, checkpoint, fence, delayMs, cancel, reason, countAttempt, unstarted }: Of<"release">) => ({
       jobId,
       checkpointJson: checkpoint,
       fence: BigInt(fence ?? 0),
@@ -133,8 +133,9 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
       cancel,
       reason,
       countAttempt,
+      unstarted,
     }),
-    ({ jobId, checkpointJson, fence, delayMs, cancel, reason, countAttempt }) => ({
+    ({ jobId, checkpointJson, fence, delayMs, cancel, reason, countAttempt, unstarted }) => ({
       verb: "release",
       jobId,
       checkpoint: checkpointJson,
@@ -143,6 +144,7 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
       cancel,
       reason,
       countAttempt,
+      unstarted,
     }),
   ),
   heartbeat: codec(
@@ -156,6 +158,7 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
       ...fetchInit(command),
       requestId: BigInt(command.correlation),
       fetchCount: command.fetchCount,
+      freeSlots: command.freeSlots,
       acks: command.acks.map(ackInit),
       enqueues: command.enqueues.map(enqueueInit),
     }),
@@ -317,13 +320,15 @@ function fetchFrom({
   workerId,
   hostname,
   leaseDuration,
+  freeSlots,
 }: {
   queues: string[];
   workerId: string;
   hostname: string;
   leaseDuration: number;
+  freeSlots?: number | undefined;
 }): FetchFrom {
-  return { queues, workerId, hostname, leaseSeconds: leaseDuration };
+  return { ...(freeSlots !== undefined && { freeSlots }), queues, workerId, hostname, leaseSeconds: leaseDuration };
 }
 
 function ackInit({ jobId, result, checkpoint, fence, agentStatus, holdReason, usage, stepStatus }: AckItem) {

@@ -22,6 +22,11 @@ const types: readonly RpcType[] = [
 ];
 const byName = new Map(types.map((type) => [type.contentType, type]));
 
+/** Reports whether a request to a stream has one message without an envelope, and gets one such response. */
+export function isSingleExchange(contentType: string | undefined): boolean {
+  return rpcType(contentType)?.enveloped === false;
+}
+
 /** Undefined: an unsupported type, for which the response is 415. */
 export function rpcType(contentType: string | undefined): RpcType | undefined {
   if (contentType === undefined) return undefined;

@@ -1,0 +1,124 @@
+// The SDKs send single enqueues in frames, so a job in a frame must be treated as its own call would be.
+import { Code, ConnectError } from "@connectrpc/connect";
+import { AckOutcome, EnqueueOutcome, ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { expect, onTestFinished, test } from "vitest";
+import { AuthServer, admin, as } from "./auth-server.js";
+import { Stream } from "./lifecycle-stream.js";
+import { withoutSearch } from "./small-files.js";
+
+const auth = new AuthServer({ ...withoutSearch, "stream-max-open": "8" });
+const { call, newKey } = auth;
+const { PENDING, REFUSED } = EnqueueOutcome;
+
+function open(headers: Record<string, string>): Stream {
+  const stream = new Stream(auth.server.rpc.worker, headers);
+  onTestFinished(() => stream.cancel());
+  return stream;
+}
+
+async function logIndex(): Promise<string | null> {
+  await auth.server.idle();
+  return (await call("GET", "/queues", undefined, admin)).headers.get("corvo-log-index");
+}
+
+test("a key that may only enqueue can use the stream for that and for nothing else", async () => {
+  const permissions = [{ resource: "enqueue", actions: ["write"] }];
+  await call("POST", "/auth/roles", { name: "producer", permissions }, admin);
+  const key = as(await newKey({ name: "producer", role: "producer" }));
+  const stream = open(key);
+  const before = await logIndex();
+  expect(await stream.ask({ requestId: 1n })).toMatchObject({ requestId: 1n, error: "" });
+  expect(await logIndex()).toBe(before);
+  const added = await stream.ask({ enqueues: [{ queue: "produced" }] });
+  expect([added.enqueueOutcomes, String(added.logIndex)]).toEqual([[PENDING], await logIndex()]);
+  await expect(stream.ask({ queues: ["produced"], fetchCount: 1 })).rejects.toThrow(/fetch:write is needed/);
+  await expect(open(key).ask({ acks: [{ jobId: added.enqueuedJobIds[0] }] })).rejects.toThrow(/ack:write is needed/);
+});
+
+test("each rejected job gets the error of a single enqueue, and the others are added", async () => {
+  const headers = as(await newKey({ name: "scoped", role: "worker", queue_scope: "mail.*" }));
+  await call("POST", "/queues/mail.full/depth", { max: 1 }, admin);
+  await call("POST", "/enqueue", { queue: "mail.full" }, admin);
+  const enqueues = [
+    { queue: "other" },
+    { queue: "mail.ok" },
+    { queue: "mail.ok", payloadJson: "{" },
+    { queue: "mail.full" },
+    { queue: "" },
+    { queue: "mail.ok", batchId: "batch_1" },
+    { queue: "mail.ok" },
+  ];
+  const alone = [];
+  for (const job of enqueues) {
+    const error = await auth.server.rpc.worker.enqueue(job, { headers }).then(() => undefined, ConnectError.from);
+    if (error === undefined) continue;
+    const [{ reason, field, retryAfterMs }] = error.findDetails(ErrorDetailSchema);
+    const code = Code[error.code].replace(/\B([A-Z])/g, "_$1").toLowerCase();
+    alone.push({ code, message: error.rawMessage, reason, field, retryAfterMs });
+  }
+  const stream = open(headers);
+  const frame = { retryId: "mixed", enqueues };
+  const response = await stream.ask(frame);
+  expect(response.enqueueOutcomes).toEqual([REFUSED, PENDING, REFUSED, REFUSED, REFUSED, REFUSED, PENDING]);
+  expect(response.enqueueErrors).toMatchObject(alone);
+  expect(response.enqueuedJobIds).toHaveLength(2);
+  // The clock stands still, so this also shows that the invalid jobs do not delay the next frame.
+  expect(await stream.ask(frame)).toEqual(response);
+});
+
+test("an invalid ack and an invalid fetch have errors of their own, and a valid ack stores its artifacts", async () => {
+  const stream = open(admin);
+  await stream.ask({ enqueues: [{ queue: "acked" }] });
+  const [{ jobId }] = (await stream.ask({ queues: ["acked"], fetchCount: 1 })).jobs;
+  const artifacts = [{ name: "report", url: "https://example.com/r.pdf" }];
+  const acks = [
+    { jobId, artifacts: [{ name: "no URL" }] },
+    { jobId, artifacts },
+  ];
+  expect(await stream.ask({ acks, fetchCount: 1 })).toMatchObject({
+    outcomes: [AckOutcome.REFUSED, AckOutcome.ACKED],
+    ackErrors: [{ reason: "REQUIRED", field: "artifacts[0].url" }],
+    fetchError: { reason: "REQUIRED", field: "queues" },
+  });
+  expect((await call("GET", `/jobs/${jobId}`, undefined, admin)).json.artifacts).toEqual(artifacts);
+});
+
+test("a revoked key adds no job on a stream that is already open", async () => {
+  const { api_key, key_hash } = (await call("POST", "/auth/keys", { name: "gone", role: "app" }, admin)).json;
+  const stream = open(as(api_key));
+  await stream.ask({});
+  await call("DELETE", "/auth/keys", { key_hash }, admin);
+  await expect(stream.ask({ enqueues: [{ queue: "revoked" }] })).rejects.toMatchObject({ code: Code.Unauthenticated });
+  expect((await call("GET", "/queues/revoked", undefined, admin)).status).toBe(404);
+});
+
+test("jobs in frames count toward the rate limit, but a repeated frame and a fetch beside them do not", async () => {
+  await call("POST", "/namespaces", { name: "limited" }, admin);
+  const limit = { read_rps: 100, read_burst: 100, write_rps: 1, write_burst: 2 };
+  expect((await call("PUT", "/namespaces/limited/rate-limit", limit, admin)).status).toBe(200);
+  const key = as(await newKey({ name: "limited", role: "worker", namespace: "limited" }));
+  const stream = open(key);
+  const first = { retryId: "first", enqueues: [{ queue: "q" }, { queue: "q" }] };
+  const added = await stream.ask(first);
+  expect((await call("POST", "/enqueue", { queue: "q" }, key)).status).toBe(429);
+  const second = { retryId: "second", enqueues: [{ queue: "q" }] };
+  const limited = { code: "resource_exhausted", reason: "RATE_LIMITED", retryAfterMs: 1000 };
+  expect(await stream.ask(second)).toMatchObject({ frameError: limited, enqueueOutcomes: [] });
+  expect(await stream.ask(first)).toEqual(added);
+  const mixed = await stream.ask({ retryId: "mixed", queues: ["q"], fetchCount: 5, enqueues: [{ queue: "q" }] });
+  expect(mixed).toMatchObject({ jobs: [{}, {}], enqueueOutcomes: [REFUSED], enqueueErrors: [limited] });
+  await auth.server.advance(1000);
+  expect((await stream.ask(second)).enqueueOutcomes).toEqual([PENDING]);
+});
+
+test("a single frame is served when there is no room for another stream", async () => {
+  await expect(async () => {
+    for (let i = 0; i < 9; i++) await open(admin).ask({});
+  }).rejects.toMatchObject({ code: Code.ResourceExhausted });
+  const response = await fetch(`${auth.server.url}/corvo.v1.WorkerService/StreamLifecycle`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...admin },
+    body: JSON.stringify({ enqueues: [{ queue: "single" }] }),
+  });
+  expect(await response.json()).toMatchObject({ enqueueOutcomes: ["ENQUEUE_OUTCOME_PENDING"] });
+});
