@@ -4,6 +4,12 @@ import type { World } from "../rest/row.js";
 import { anything } from "../rest/shape.js";
 import type { CliRow } from "./row.js";
 
+const aScheduleSet = async (world: World) => {
+  const queue = world.queue();
+  await world.rest.call("PUT", `schedule-sets/${queue}`, {});
+  return { queue };
+};
+
 const aSchedule = async (world: World) => {
   const queue = world.queue();
   await world.rest.call("PUT", `schedules/${queue}`, { cron: "0 9 * * *", job: { queue } });
@@ -122,6 +128,18 @@ export const more: readonly CliRow[] = [
       { line: "schedule show {queue} -o json", given: aSchedule, json: { name: "{queue}" } },
       { line: "schedule next '0 9 * * *' --timezone Europe/Madrid --count 2", out: /^(\S+Z\n){2}$/ },
       { line: "schedule create {queue} '61 * * * *' {queue}", given: aQueue, code: 2, err: /invalid cron/ },
+    ],
+  },
+  {
+    command: "schedule declare, delete-set",
+    cases: [
+      {
+        line: `schedule declare {queue} '{"schedules":[{"name":"{queue}","cron":"@daily","job":{"queue":"q"}}]}'`,
+        given: aSchedule,
+        out: "Set {queue} declared: 0 created, 1 updated, 0 deleted\n",
+      },
+      { line: `schedule declare {queue} '{}'`, given: aQueue, code: 2, err: /no list "schedules"/ },
+      { line: "schedule delete-set {queue}", given: aScheduleSet, out: "Set {queue} deleted\n" },
     ],
   },
   {

@@ -1,11 +1,13 @@
 import { type AnyCommand, type CommandGroup, type CommandSpec, requestIdFlag, text } from "../command.js";
+import { usageFailure } from "../failure.js";
 import { RawJson } from "../json.js";
+import { readJsonObject } from "../json-input.js";
 import { rememberJob } from "../last-job.js";
 import { printOne } from "../listing.js";
 import { limitFlag, printPages, textMember } from "../pages.js";
 import { schedulePath as path, policyFlags, putSchedule, scheduleFlags } from "../schedule.js";
 import { noteIfSharded } from "../shards.js";
-import { queryOf } from "../urls.js";
+import { queryOf, segment } from "../urls.js";
 import { enqueueBody, jobFlags } from "./enqueue.js";
 
 interface ScheduleRow {
@@ -21,6 +23,7 @@ interface ScheduleRow {
   runs: number;
   skipped: number;
   missed: number;
+  set?: string;
 }
 
 const listSpec: CommandSpec = {
@@ -49,6 +52,7 @@ const listSpec: CommandSpec = {
         { title: "NEXT", value: (row) => (row.paused ? "paused" : session.time(row.next_run_at)) },
         { title: "LAST", value: (row) => session.time(row.last_slot_at) },
         { title: "RUNS", value: (row) => String(row.runs), right: true },
+        { title: "SET", value: (row) => row.set ?? "-", wide: true },
         { title: "SKIPPED", value: (row) => String(row.skipped), right: true, wide: true },
         { title: "MISSED", value: (row) => String(row.missed), right: true, wide: true },
         { title: "OVERLAP", value: (row) => row.overlap, wide: true },
@@ -177,6 +181,59 @@ const run: CommandSpec = {
   },
 };
 
+const setPath = (name: string): string => `/api/v1/schedule-sets/${segment(name)}`;
+const exampleSet = '{"schedules": [{"name": "nightly", "cron": "@daily", "job": {"queue": "reports.build"}}]}';
+
+const declare: CommandSpec = {
+  name: "declare",
+  args: "<set> <schedules>",
+  usage: "[options] <set> <schedules | @file | ->",
+  group: "Schedules",
+  summary: "replace all schedules of a set",
+  client: true,
+  mutates: true,
+  examples: [
+    `corvo schedule declare reports '${exampleSet}'`,
+    `corvo schedule declare reports '${exampleSet}' -o json`,
+    `corvo schedule declare reports '{"schedules": []}'`,
+  ],
+  flags: [requestIdFlag],
+  notes: [
+    "Creates or updates the given schedules at once, and deletes the other schedules of the set. Each schedule has the fields of POST /api/v1/schedules.",
+    "Do not use it for a set that workers declare: they restore their own version after about a minute.",
+  ],
+  async run(session, [set, given], flags) {
+    const { text: json } = await readJsonObject(session.io, "schedules", given, exampleSet);
+    if (!Array.isArray(JSON.parse(json).schedules))
+      throw usageFailure('the JSON has no list "schedules"', `for example ${exampleSet}`);
+    // Parsing and encoding it again could change the numbers in payloads.
+    const body = `{"force":true,${json.slice(1)}`;
+    const answer = await session.client.call("PUT", setPath(set), { body, requestId: text(flags, "requestId") });
+    const { created, updated, deleted } = JSON.parse(answer.text) as Record<string, number>;
+    session.wrote(answer, set, `Set ${set} declared: ${created} created, ${updated} updated, ${deleted} deleted`);
+  },
+};
+
+const deleteSet: CommandSpec = {
+  name: "delete-set",
+  args: "<set>",
+  group: "Schedules",
+  summary: "delete a set with all its schedules; their jobs stay",
+  client: true,
+  mutates: true,
+  examples: [
+    "corvo schedule delete-set reports",
+    "corvo schedule delete-set reports -q",
+    "corvo schedule delete-set reports -o json",
+  ],
+  flags: [requestIdFlag],
+  notes: ["Stop the workers that declare the set first, or they create it again."],
+  async run(session, [set], flags) {
+    const answer = await session.client.call("DELETE", setPath(set), { requestId: text(flags, "requestId") });
+    session.wrote(answer, set, `Set ${set} deleted`);
+  },
+};
+
 const group: CommandGroup = {
   name: "schedule",
   group: "Schedules",
@@ -194,6 +251,8 @@ const group: CommandGroup = {
     operation("resume", "POST", "/resume", "continue with the next slot", "resumed"),
     run,
     operation("delete", "DELETE", "", "delete a schedule; its jobs stay", "deleted"),
+    declare,
+    deleteSet,
   ],
 };
 

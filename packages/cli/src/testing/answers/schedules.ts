@@ -28,6 +28,8 @@ export function answers(server: FakeServer): void {
   server.on("GET /api/v1/schedules?limit=500", 200, { schedules: [nightly] });
   for (const name of ["nightly", "beat", "weekly", "emails.send"])
     server.on(`PUT /api/v1/schedules/${name}`, 201, { id: nightly.id, name, replaced: false });
+  server.on("PUT /api/v1/schedule-sets/reports", 200, { in_effect: true, created: 1, updated: 0, deleted: 0 });
+  server.on("DELETE /api/v1/schedule-sets/reports", 200, { deleted: 1 });
   server.on("GET /api/v1/schedules/nightly", 200, nightly);
   server.on("GET /api/v1/schedules/nightly/next", 200, { runs: ["2026-01-02T01:30:00Z", "2026-01-03T01:30:00Z"] });
   server.on("GET /api/v1/next-runs?count=3&cron=30+2+*+*+*&timezone=Europe%2FMadrid", 200, {

@@ -111,7 +111,12 @@ const columns: Column<Schedule>[] = [
   {
     title: "Schedule",
     phone: 1,
-    cell: ({ name, description }) => <b title={description}>{name}</b>,
+    cell: ({ name, description, set }) => (
+      <>
+        <b title={description}>{name}</b>
+        {set !== "" && <span className="muted"> declared by {set}</span>}
+      </>
+    ),
   },
   {
     title: "When",
@@ -159,7 +164,7 @@ interface ActionsProps {
   onDelete(): void;
 }
 
-function Actions({ schedule: { name, paused }, onEdit, onDelete }: ActionsProps) {
+function Actions({ schedule: { name, paused, set }, onEdit, onDelete }: ActionsProps) {
   const act = useAct();
   const pause = (): void => void act(pauseIt(name), { done: `${name} is paused`, undo: resume });
   const resume = (): void => void act(resumeIt(name), { done: `${name} runs again` });
@@ -174,9 +179,13 @@ function Actions({ schedule: { name, paused }, onEdit, onDelete }: ActionsProps)
     paused
       ? { label: "Resume", icon: "resume", call: resumeIt(name), act: resume }
       : { label: "Pause", icon: "pause", call: pauseIt(name), act: pause },
-    { label: "Edit", icon: "edit", method: method.putSchedule, act: onEdit },
-    { label: "Delete", icon: "trash", call: deleteIt(name), act: onDelete },
   ];
+  // Only the application's code changes or deletes a schedule of a set.
+  if (set === "")
+    items.push(
+      { label: "Edit", icon: "edit", method: method.putSchedule, act: onEdit },
+      { label: "Delete", icon: "trash", call: deleteIt(name), act: onDelete },
+    );
   return <Menu kind="quiet" icon="more" label={`More for ${name}`} items={items} />;
 }
 
