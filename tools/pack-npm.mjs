@@ -64,10 +64,7 @@ async function sdk(copy, stage) {
     copy(`sdks/typescript/examples/${name}.ts`, `examples/${name}.ts`);
   copy("gen/ts/dist", "node_modules/@corvo/gen/dist");
   copy("gen/ts/package.json", "node_modules/@corvo/gen/package.json");
-  // The bundles contain connect-node. As a dependency, it would make npm warn or fail on Node 20, where it works.
-  const manifest = readJson("sdks/typescript/package.json");
-  delete manifest.dependencies["@connectrpc/connect-node"];
-  return manifest;
+  return readJson("sdks/typescript/package.json");
 }
 
 /** It uses the SDK of the program, and the server in `@corvo/cli`. */

@@ -36,10 +36,10 @@ export const plants: Readonly<Record<string, Plant>> = {
   },
   "ack-without-fence": {
     sdk: "typescript",
-    // The bundle is what Node loads. The line comes from `src/acks.ts`.
+    // The bundle is what Node loads. The line comes from `src/work-loop.ts`.
     file: "sdks/typescript/dist/index.mjs",
-    right: "fence: job.fence,\n    resultJson:",
-    wrong: "fence: 0n,\n    resultJson:",
+    right: "jobId: job.id, fence: job.fence,",
+    wrong: "jobId: job.id,",
     noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
     why: /job: \.state is "completed", not "active"/,
   },

@@ -107,7 +107,7 @@ export async function workSome(client: CorvoClient, history: History, random: ()
   for (const job of jobs) {
     const payload = job.payload as Payload;
     history.shown(job.id, payload);
-    history.fetched(job.id, payload.n, job.fence, payload.requestId, sentMs);
+    history.fetched(job.id, payload.n, BigInt(job.fence), payload.requestId, sentMs);
   }
   const kept = jobs.filter(() => random() >= 0.2); // the others are abandoned until their leases end
   const acks = await Promise.allSettled(kept.map((job) => complete(client, history, job)));
@@ -121,7 +121,7 @@ async function complete(client: CorvoClient, history: History, { id, fence }: Fe
   seen.ackUnknown = true;
   try {
     await client.ack(id, { result: { n: seen.n }, fence });
-    history.acked(id, fence);
+    history.acked(id, BigInt(fence));
     seen.ackUnknown = seen.acks === 0;
   } catch (thrown) {
     // The lease may have ended, or an earlier acknowledgement without a response was successful. It was refused, so it

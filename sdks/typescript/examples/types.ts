@@ -1,5 +1,5 @@
 // What the types allow and what they refuse; compiled by a test, never run.
-import { agent, type CorvoClient, connect, defineJob, outcome, Worker } from "@corvo/sdk";
+import { agent, type CorvoClient, connect, defineJob, followUp, outcome, Worker } from "@corvo/sdk";
 import { z } from "zod";
 
 const resize = defineJob<{ width: number }, { file: string }>("resize");
@@ -38,6 +38,25 @@ export async function producers(client: CorvoClient): Promise<void> {
   const [job] = await client.fetch<{ width: number }>(["resize"]);
   job.payload.width.toFixed();
   (await client.call(resize, { width: 64 })).file.toUpperCase();
+  const { id } = await client.enqueue(resize, { width: 64 });
+  (await client.finished(id)).result?.file.toUpperCase();
+  // @ts-expect-error: a plain ID says nothing about the result
+  (await client.finished("job_1")).result?.file;
+  const publish = defineJob<{ site: string; previous_result: { file: string } }>("publish");
+  const then = [followUp(publish, { site: "a" }), followUp(beat, undefined), { job: "anything" }];
+  await client.enqueue(resize, { width: 64 }, { chain: { then } });
+  // @ts-expect-error: not its payload
+  followUp(publish, {});
+  // @ts-expect-error: a definition needs followUp, which checks the payload
+  await client.enqueueBatch([], { job: resize, payload: {} });
+  await client.step(id, {
+    jobs: [
+      { job: resize, payload: { width: 1 } },
+      { job: "anything", payload: 1 },
+    ],
+  });
+  // @ts-expect-error: not its payload
+  await client.step(id, { jobs: [{ job: resize, payload: {} }] });
   await client.schedules.put("nightly", "@daily", invoice, { due: new Date() });
 }
 

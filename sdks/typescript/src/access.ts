@@ -98,7 +98,7 @@ export interface AuditFilter {
 }
 
 export interface AuditEntry {
-  id: bigint;
+  id: number;
   principal: string;
   role: string;
   namespace: string;
@@ -249,7 +249,7 @@ export class Access {
     const { auditLogs, total } = await this.repeat(options, (o) => this.auth.listAuditLogs(request, o));
     return {
       entries: auditLogs.map((row) => ({
-        id: row.id,
+        id: Number(row.id),
         principal: row.principal,
         role: row.role,
         namespace: row.namespace,

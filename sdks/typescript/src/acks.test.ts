@@ -7,22 +7,19 @@ import { leased, make, serving } from "./testing/fake-worker.js";
 
 const tooLarge = (): ConnectError => new ConnectError("too large", Code.InvalidArgument);
 
-test("without streams, a result that is refused fails its job and holds up no other", async () => {
-  const server = serving([leased(1), leased(2), leased(3)], () => {
-    throw new ConnectError("no streams", Code.Unimplemented);
+test("a result for which a whole frame is rejected fails its job and holds up no other", async () => {
+  const server = serving([leased(1), leased(2), leased(3)], ({ acks }) => {
+    if (acks.some(({ jobId }) => jobId === "job_2")) throw new ConnectError("HTTP 413");
+    return { outcomes: acks.map(() => AckOutcome.ACKED) };
   });
-  server.worker = {
-    ackBatch({ items }) {
-      if (items.some(({ jobId }) => jobId === "job_2")) throw tooLarge();
-      return { outcomes: items.map(() => AckOutcome.ACKED) };
-    },
-    fail: () => ({ status: "retrying" }),
-  };
+  server.worker = { fail: () => ({ status: "retrying" }) };
   const { worker, events } = make(server);
   worker.handle("q", () => 1);
   const [acked, failed] = await during(worker, () => Promise.all([events.until("acked", 2), events.until("failed")]));
   expect(acked.map(({ job }) => job.id)).toEqual(["job_1", "job_3"]);
-  expect(failed).toMatchObject([{ job: { id: "job_2" }, error: "too large" }]);
+  expect(failed).toMatchObject([
+    { job: { id: "job_2" }, error: expect.stringMatching(/^the result was rejected: .*too large/) },
+  ]);
 });
 
 test("a number of tokens beyond 64 bits holds up no acknowledgement", async () => {

@@ -2,7 +2,7 @@ import { timestampDate } from "@bufbuild/protobuf/wkt";
 import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
 import type { AgentService, ApprovalPolicy as WirePolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
-import { jsonText } from "./requests.js";
+import { jsonText } from "./json.js";
 
 /** How the client makes calls: with repeats, and with a request id. */
 export interface Caller {

@@ -1,5 +1,4 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { UsageReportSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { UsageReport } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Usage } from "./step.js";
 
 /** Limits of an agent job: above them it is held for a person. */
@@ -33,16 +32,27 @@ export interface IterationOptions {
   usage?: Usage;
 }
 
+/** A file that belongs to the result of a job. */
+export interface Artifact {
+  name: string;
+  /** Where the file is, or a `data:` URL with its content. The server neither checks nor reads it. */
+  url: string;
+}
+
 /** The fields of an acknowledgement. */
 export interface AckWords {
   resultJson: string;
-  checkpointJson: string;
-  agentStatus: string;
-  holdReason: string;
-  usage: MessageInitShape<typeof UsageReportSchema> | undefined;
+  checkpointJson?: string;
+  agentStatus?: string;
+  holdReason?: string;
+  stepStatus?: string;
+  usage?: UsageWords;
+  artifacts?: Artifact[];
 }
 
-export function usageWords(usage: Usage | undefined): MessageInitShape<typeof UsageReportSchema> | undefined {
+type UsageWords = Omit<UsageReport, "$typeName" | "$unknown">;
+
+export function usageWords(usage: Usage | undefined): UsageWords | undefined {
   if (!usage) return undefined;
   const whole = (value: number | undefined): bigint =>
     BigInt(Math.min(Math.max(0, Math.round(value ?? 0)), Number.MAX_SAFE_INTEGER));

@@ -2,7 +2,7 @@ import type { JobContext } from "./delivery.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
 import { type StandardSchema, validated } from "./schema.js";
-import { inTrace } from "./trace.js";
+import { inTrace, isTracing } from "./trace.js";
 
 export type Handler<Payload, Result> = (
   payload: Payload,
@@ -28,17 +28,22 @@ export async function attempt(
 ): Promise<Verdict> {
   const { job } = context;
   try {
-    const returned = await inTrace(job, () =>
-      through(middleware, context, async () => {
-        if (!handling) throw new Error(`no handler for queue "${job.queue}"`);
-        if (handling.schema) job.restore(await validated(handling.schema, job.payload));
-        return handling.handler(job.payload, context);
-      }),
-    );
+    // Most attempts need no wrapper, and each one costs promises.
+    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing();
+    const returned = await (isPlain
+      ? handling.handler(job.payload, context)
+      : inTrace(job, () => through(middleware, context, () => validateAndHandle(context, handling))));
     return verdictOn(returned, job.agent !== undefined);
   } catch (thrown) {
     return verdictOnError(thrown, context, handling);
   }
+}
+
+async function validateAndHandle(context: JobContext, handling: Handling | undefined): Promise<unknown> {
+  const { job } = context;
+  if (!handling) throw new Error(`no handler for queue "${job.queue}"`);
+  if (handling.schema) job.restore(await validated(handling.schema, job.payload));
+  return handling.handler(job.payload, context);
 }
 
 /** What is to become of a job whose handler threw this. Never rejects: what `onError` throws counts in its place. */

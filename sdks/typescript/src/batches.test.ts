@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
-import { type ChainOptions, type ChainStep, connect } from "./index.js";
+import { type ChainOptions, connect, type FollowUp } from "./index.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
@@ -20,7 +20,7 @@ async function take(queue: string) {
   return job;
 }
 
-function chainOf(then: readonly ChainStep[], ends: Omit<ChainOptions, "then"> = {}): ChainOptions {
+function chainOf(then: readonly FollowUp[], ends: Omit<ChainOptions, "then"> = {}): ChainOptions {
   return { then, ...ends };
 }
 
@@ -31,7 +31,7 @@ test("a batch counts what becomes of its members and adds its callback once", as
       { job: "sdk.resize", payload: { id: 2 }, options: { maxAttempts: 1 } },
       { job: "sdk.resize", payload: { id: 3 } },
     ],
-    { queue: "sdk.resized", payload: { album: 7 } },
+    { job: "sdk.resized", payload: { album: 7 } },
   );
   expect(jobs.map(({ status }) => status)).toEqual(["pending", "pending", "pending"]);
   expect(await client.batches.get(batchId)).toMatchObject({
@@ -67,7 +67,7 @@ test("a batch counts what becomes of its members and adds its callback once", as
 });
 
 test("an open batch takes members until it is sealed", async () => {
-  const batchId = await client.batches.create({ queue: "sdk.all" });
+  const batchId = await client.batches.create({ job: "sdk.all" });
   const one = await client.enqueue("sdk.member", { n: 1 }, { batchId });
   expect(await client.batches.get(batchId)).toMatchObject({ state: "open", total: 1, pending: 1 });
   await client.cancel(one.id);
@@ -229,7 +229,7 @@ test("what does not exist, or cannot be meant, is refused with a reason and its 
 
 test("validateOnly looks at batches and chains and changes nothing", async () => {
   const before = (await client.batches.list({ limit: 1 })).batches[0].id;
-  await client.validateOnly().enqueueBatch([{ job: "sdk.looked", payload: 1 }], { queue: "sdk.all" });
+  await client.validateOnly().enqueueBatch([{ job: "sdk.looked", payload: 1 }], { job: "sdk.all" });
   await client.validateOnly().batches.create();
   expect((await client.batches.list({ limit: 1 })).batches[0].id).toBe(before);
   await expect(client.validateOnly().enqueue("q", 1, { batchId: "nope" })).rejects.toMatchObject({

@@ -2,15 +2,10 @@ import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
 import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
 import { type Batch, BatchService, type ChainInfo as WireChain } from "@corvo/gen/corvo/v1/batch_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import type { FollowUp } from "./job.js";
 import { lazyClient } from "./lazy.js";
-import { jsonText } from "./requests.js";
+import { callbackOf } from "./requests.js";
 import { type FoundJob, foundJob } from "./search.js";
-
-/** The job that a batch adds when all of its members have ended. */
-export interface BatchCallback {
-  queue: string;
-  payload?: unknown;
-}
 
 /** A batch; total = pending + succeeded + failed + cancelled + deleted. */
 export interface BatchInfo {
@@ -98,11 +93,8 @@ export class Batches {
   }
 
   /** Opens a batch; give its id as `batchId` when adding jobs, and seal it at the end. */
-  async create(callback?: BatchCallback, options: ChangeOptions = {}): Promise<string> {
-    const request = {
-      callbackQueue: callback?.queue ?? "",
-      callbackPayloadJson: jsonText(callback?.payload, "payload"),
-    };
+  async create(callback?: FollowUp, options: ChangeOptions = {}): Promise<string> {
+    const request = await callbackOf(callback);
     return (await this.caller.change(options, (o, requestId) => this.rpc.createBatch({ ...request, requestId }, o)))
       .batchId;
   }

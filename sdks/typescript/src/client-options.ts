@@ -1,6 +1,9 @@
 import type { Transport } from "@connectrpc/connect";
+import type { Enqueuer } from "./enqueuer.js";
+import type { FrameRoutes } from "./frames.js";
+import type { JobId } from "./job.js";
 import type { Connecting } from "./node-transport.js";
-import type { Backoff } from "./retry.js";
+import type { Backoff, RetryPolicy } from "./retry.js";
 
 /** How long and how often calls are tried. */
 export interface RetryOptions {
@@ -14,10 +17,15 @@ export interface RetryOptions {
 export interface ClientOptions extends RetryOptions {
   /** How calls travel. `connect` and `connectWeb` make one. */
   transport: Transport;
-  /** With what a worker's thread can open a connection of its own. Undefined: heartbeats go over `transport`. */
-  connecting?: Connecting;
-  /** Called once with the signal that fires when the client is closed. */
-  onOpen?: (closed: AbortSignal) => void;
+  /** @internal What `connect` adds. Without it, everything is a unary call over `transport`. */
+  node?: {
+    /** With this, a worker's heartbeat thread opens a connection of its own. */
+    connecting?: Connecting;
+    routes: FrameRoutes;
+    openEnqueuer: (policy: RetryPolicy) => Enqueuer | undefined;
+  };
+  /** @internal True for the client of `validateOnly`, whose responses are empty. */
+  isDryRun?: boolean;
   /** Ends what the transport holds open. */
   onClose?: () => void;
 }
@@ -39,10 +47,11 @@ export interface ChangeOptions extends CallOptions {
   requestId?: string;
 }
 
-export interface Enqueued {
-  id: string;
-  status: "pending" | "scheduled" | "duplicate";
-  /** True when the unique key was held: nothing was created, `id` is the holder's. */
+export interface Enqueued<Result = unknown> {
+  id: JobId<Result>;
+  /** `ended` is for a job that was added with the option `ending`. */
+  status: "pending" | "scheduled" | "duplicate" | "ended";
+  /** True if another job holds the unique key or the idempotency key. Nothing was created then, and `id` names that job. */
   duplicate: boolean;
 }
 
@@ -61,5 +70,5 @@ export interface FetchOptions extends CallOptions {
 /** Of a call about a leased job. */
 export interface LeaseOptions extends ChangeOptions {
   /** From the fetch: refused when the lease is no longer that one. Without it the state of the lease decides. */
-  fence?: bigint;
+  fence?: number;
 }

@@ -38,7 +38,7 @@ test("a job's way: added, fetched, kept alive, completed", async () => {
     { page: 1 },
     { kind: "mail" },
   ]);
-  expect(job.fence).toBeGreaterThan(0n);
+  expect(job.fence).toBeGreaterThan(0);
   expect((await client.workers()).find(({ id }) => id === "w1")).toMatchObject({
     hostname: "h1",
     queues: ["way"],
@@ -48,7 +48,7 @@ test("a job's way: added, fetched, kept alive, completed", async () => {
   expect(
     await client.heartbeat(new Map([[job.id, { fence: job.fence, progress: { done: 1 }, checkpoint: { page: 2 } }]])),
   ).toEqual(new Map([[job.id, "ok"]]));
-  expect(await client.heartbeat(new Map([[job.id, { fence: job.fence + 1n }]]))).toEqual(new Map([[job.id, "cancel"]]));
+  expect(await client.heartbeat(new Map([[job.id, { fence: job.fence + 1 }]]))).toEqual(new Map([[job.id, "cancel"]]));
   expect(await client.job(job.id)).toMatchObject({
     state: "active",
     progress: { done: 1 },
@@ -57,7 +57,7 @@ test("a job's way: added, fetched, kept alive, completed", async () => {
     workerId: "w1",
   });
 
-  expect(await refused(client.ack(job.id, { fence: job.fence + 1n }))).toMatchObject({
+  expect(await refused(client.ack(job.id, { fence: job.fence + 1 }))).toMatchObject({
     code: "failed_precondition",
     reason: "STALE_FENCE",
   });
@@ -222,7 +222,7 @@ test("steering jobs and queues", async () => {
   const status = await client.status();
   expect(status).toMatchObject({ state: "Leader", status: "healthy", leaderId: status.nodeId, shards: 1 });
   expect(status.nodes).toMatchObject([{ id: status.nodeId, role: "Leader", lag: 0 }]);
-  expect(status.appliedIndex).toBeGreaterThan(0n);
+  expect(status.appliedIndex).toBeGreaterThan(0);
   expect(status).not.toHaveProperty("$typeName");
   expect(await client.serverInfo()).toEqual({
     serverVersion: expect.stringMatching(/^\d/),
@@ -288,7 +288,7 @@ test("the caller's signal ends a waiting fetch; the server grants it nothing any
 
 test("events: filtered, resumed after a restart without gap or repeat, and over when the loop is left", async () => {
   const add = (n: number): Promise<unknown> => client.enqueue("events", { n });
-  const seen: [string, bigint][] = [];
+  const seen: [string, number][] = [];
   await add(1);
   for await (const { type, queue, seq, at } of client.subscribe({ queues: ["events"], types: ["enqueued"] })) {
     expect([queue, type]).toEqual(["events", "enqueued"]);

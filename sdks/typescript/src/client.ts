@@ -8,7 +8,7 @@ import { Budgets } from "./budgets.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
-import type { EnqueueOptions, JobDefinition } from "./job.js";
+import type { EnqueueOptions, JobDefinition, JobId } from "./job.js";
 import { JobCalls } from "./job-calls.js";
 import { lazyClient } from "./lazy.js";
 import { seeing } from "./min-index.js";
@@ -21,7 +21,7 @@ import { type JobEvent, type JobInfo, jobEvent } from "./views.js";
 import { Webhooks } from "./webhooks.js";
 
 /** Of a client that shares the connection of another one. */
-const derived = { connecting: undefined, onClose: undefined };
+const derived = { node: undefined, onClose: undefined };
 
 /** Corvo's API, typed. Calls that break are repeated; those that change something carry a request id, so that they take effect once. */
 export class CorvoClient extends JobCalls {
@@ -53,7 +53,7 @@ export class CorvoClient extends JobCalls {
 
   /** @internal What a thread needs to open a connection of its own. */
   get connecting(): Connecting | undefined {
-    return this.options.connecting;
+    return this.options.node?.connecting;
   }
 
   /**
@@ -61,7 +61,12 @@ export class CorvoClient extends JobCalls {
    * and nothing has changed. For checking before asking a person.
    */
   validateOnly(): CorvoClient {
-    return new CorvoClient({ ...this.options, transport: validating(this.options.transport), ...derived });
+    return new CorvoClient({
+      ...this.options,
+      transport: validating(this.options.transport),
+      isDryRun: true,
+      ...derived,
+    });
   }
 
   /**
@@ -69,10 +74,10 @@ export class CorvoClient extends JobCalls {
    * reason `BEHIND`, which is tried again. For reading what another program has written: an answer of REST names its index in the header
    * `Corvo-Log-Index`, a page of a search in `logIndex`.
    */
-  atLeast(minIndex: bigint): CorvoClient {
+  atLeast(minIndex: number): CorvoClient {
     return new CorvoClient({
       ...this.options,
-      transport: seeing(this.options.transport, minIndex),
+      transport: seeing(this.options.transport, BigInt(minIndex)),
       ...derived,
     });
   }
@@ -90,11 +95,11 @@ export class CorvoClient extends JobCalls {
   /**
    * Resolves when a job has ended, with everything about it: look at `state` (`completed`, `dead` or `cancelled`), `result` and `errors`.
    * Rejects with reason `NOT_FOUND` when there is no such job, or none any more, and `CANCELLED` when the signal fires or the client is
-   * closed. It outlasts outages of the server. All who wait on one client share one stream of events.
+   * closed. If the ID comes from `enqueue`, `result` has the type of the job's definition. It outlasts outages of the server. All who wait on one client share one stream of events.
    */
-  finished(id: string, options: { signal?: AbortSignal } = {}): Promise<JobInfo> {
+  finished<Result = unknown>(id: JobId<Result>, options: { signal?: AbortSignal } = {}): Promise<JobInfo<Result>> {
     this.waiters ??= new JobWaiters(this, this.life.signal);
-    return this.waiters.finished(id, options.signal);
+    return this.waiters.finished(id, options.signal) as Promise<JobInfo<Result>>;
   }
 
   /**
@@ -133,22 +138,22 @@ export class CorvoClient extends JobCalls {
   /** Events that are kept, oldest first. `next`: go on behind this one. `limit`: 1 to 1,000, default 100. */
   async events(
     filter: CallOptions & {
-      after?: bigint;
+      after?: number;
       limit?: number;
       queues?: readonly string[];
       jobIds?: readonly string[];
       types?: readonly string[];
     } = {},
-  ): Promise<{ events: JobEvent[]; next: bigint; newest: bigint }> {
+  ): Promise<{ events: JobEvent[]; next: number; newest: number }> {
     const request = {
-      afterSeq: filter.after ?? 0n,
+      afterSeq: BigInt(filter.after ?? 0),
       limit: filter.limit ?? 100,
       queues: [...(filter.queues ?? [])],
       jobIds: [...(filter.jobIds ?? [])],
       types: [...(filter.types ?? [])],
     };
     const answer = await this.repeat(filter, (o) => this.rpc.events.listEvents(request, o));
-    return { events: answer.events.map(jobEvent), next: answer.nextAfterSeq, newest: answer.lastSeq };
+    return { events: answer.events.map(jobEvent), next: Number(answer.nextAfterSeq), newest: Number(answer.lastSeq) };
   }
 
   /**
@@ -165,12 +170,12 @@ export class CorvoClient extends JobCalls {
       queues?: readonly string[];
       jobIds?: readonly string[];
       types?: readonly string[];
-      after?: bigint;
+      after?: number;
       fromNow?: boolean;
       signal?: AbortSignal;
     } = {},
   ): AsyncGenerator<JobEvent, void, undefined> {
-    let lastEventId = filter.after ?? 0n;
+    let lastEventId = BigInt(filter.after ?? 0);
     const { signal } = filter;
     for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
       // The stream ends when the caller's signal fires or the client is closed.

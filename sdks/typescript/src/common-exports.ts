@@ -1,10 +1,9 @@
 // What the entries for Node and for browsers both export.
 export * from "./access.js";
 export type { Restored, RestoreOptions } from "./admin.js";
-export type { AgentLimits, AgentPosition, IterationOptions } from "./agent.js";
+export type { AgentLimits, AgentPosition, Artifact, IterationOptions } from "./agent.js";
 export type { AgentCalls, IterationInfo, PolicyConditions, PolicyInfo } from "./agent-calls.js";
 export type {
-  BatchCallback,
   Batches,
   BatchInfo,
   ChainInfo,
@@ -17,7 +16,17 @@ export * from "./client.js";
 export * from "./client-options.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
 export type { Explanation, WaitReason } from "./explain.js";
-export { type ChainOptions, type ChainStep, defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
+export {
+  type ChainOptions,
+  defineJob,
+  type EnqueueOptions,
+  type FollowUp,
+  type FollowUpOptions,
+  followUp,
+  type JobDefinition,
+  type JobId,
+  type Priority,
+} from "./job.js";
 export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
 export type { Backoff } from "./retry.js";
 export type { ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
@@ -47,4 +56,4 @@ export {
   type WorkerOrder,
 } from "./views.js";
 export * from "./webhooks.js";
-export type { Heartbeat, JobToAdd } from "./work-calls.js";
+export type { Heartbeat, JobToAdd, ReleaseOptions } from "./work-calls.js";

@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
-import { type CorvoClient, CorvoError, connect } from "./index.js";
+import { CorvoClient, CorvoError, connect } from "./index.js";
+import { openTransport } from "./node-transport.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { connectWeb } from "./web.js";
 
@@ -31,11 +32,11 @@ async function throughProxy(queue: string): Promise<{
   const proxy = await CuttingProxy.start({ host: "127.0.0.1", port: server.port });
   const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
   const seen = client.subscribe({ queues: [queue], types: ["enqueued", "started", "completed"] });
-  await through.serverInfo();
   return {
     through,
     /** Makes a call, and breaks the connection after the server executed it and before the response arrived. */
     async losing(call, type) {
+      await through.serverInfo(); // a new connection would send nothing before its handshake is answered
       proxy.mute = true;
       const calling = call();
       while ((await seen.next()).value?.type !== type) {
@@ -86,12 +87,17 @@ test("nobody listens: tries as often as told, then says where", async () => {
   expect(await refused(lonely.serverInfo())).toMatchObject({
     reason: "UNAVAILABLE",
     code: "unavailable",
-    message: expect.stringMatching(/^connect ECONNREFUSED http:\/\/127.0.0.1:1: .*corvo dev.*CORVO_SERVER/),
+    message: "connect ECONNREFUSED http://127.0.0.1:1: no server listens there",
   });
 });
 
+test("only a client without a configured URL is told how to start a server", async () => {
+  const { routes } = openTransport({ urls: ["http://127.0.0.1:1"], isDefaultUrl: true, tls: {}, transport: "auto" });
+  await expect(new CorvoClient({ ...routes, tries: 1 }).serverInfo()).rejects.toThrow(/corvo dev.*CORVO_SERVER/);
+});
+
 describe.each([
-  { kind: "a direct call", open: connect, call: (client: CorvoClient, o = {}) => client.enqueue("q", 1, o) },
+  { kind: "an enqueue", open: connect, call: (client: CorvoClient, o = {}) => client.enqueue("q", 1, o) },
   { kind: "another call", open: connect, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
   { kind: "a call of a page", open: connectWeb, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
 ])("$kind that waits for its token", ({ open, call }) => {

@@ -9,7 +9,9 @@ import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Caller } from "./agent-calls.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import type { Enqueuer } from "./enqueuer.js";
 import { cancelled } from "./errors.js";
+import type { FrameRoutes } from "./frames.js";
 import { lazyClient } from "./lazy.js";
 import { newRequestId } from "./requests.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "./retry.js";
@@ -36,6 +38,10 @@ export class Connection {
     repeat: (o, call) => this.repeat(o, call),
     change: (o, call) => this.change(o, call),
   };
+  /** @internal How a worker sends its frames. */
+  readonly routes: FrameRoutes;
+  /** @internal */
+  protected readonly enqueuer: Enqueuer | undefined;
   private readonly tries: number;
 
   constructor(protected readonly options: ClientOptions) {
@@ -54,7 +60,8 @@ export class Connection {
     this.tries = options.tries ?? 10;
     this.backoff = options.backoff ?? defaultBackoff;
     if (!(this.tries >= 1)) throw new RangeError(`tries must be 1 or more, not ${this.tries}`);
-    options.onOpen?.(this.life.signal);
+    this.routes = options.node?.routes ?? { transport };
+    this.enqueuer = options.node?.openEnqueuer({ tries: this.tries, backoff: this.backoff, closed: this.life.signal });
   }
 
   /** Ends the connection; calls on their way and later ones reject with reason `CANCELLED`. */
@@ -81,10 +88,15 @@ export class Connection {
     return this.repeat(options, (o) => call(o, requestId));
   }
 
+  /** Returns the time limit of a call. */
+  protected limitMs(given: number | undefined): number {
+    return given === undefined ? this.timeoutMs : checkedMs("timeoutMs", given);
+  }
+
   protected repeat<T>({ signal, timeoutMs }: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T> {
     if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
     return repeat(call, {
-      timeoutMs: timeoutMs === undefined ? this.timeoutMs : checkedMs("timeoutMs", timeoutMs),
+      timeoutMs: this.limitMs(timeoutMs),
       tries: this.tries,
       backoff: this.backoff,
       signal,

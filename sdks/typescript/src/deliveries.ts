@@ -1,7 +1,9 @@
+// The jobs that a worker holds. Each waits for a slot, runs, or has finished and is being reported to the server.
 import { AsyncResource } from "node:async_hooks";
-import { AckSender } from "./acks.js";
+import { setMaxListeners } from "node:events";
+import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { AckWords } from "./agent.js";
 import { attempt, type Handling, verdictOnError } from "./attempt.js";
-import type { ChangeSignal } from "./change-signal.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
 import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
@@ -10,18 +12,21 @@ import type { Vitals } from "./health.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import type { Verdict } from "./outcome.js";
+import { Prefetch } from "./prefetch.js";
 import { newRequestId } from "./requests.js";
 import { jitteredMs, pause } from "./retry.js";
-import type { FetchedJob } from "./views.js";
+import { FetchedJob } from "./views.js";
+import type { ReleaseOptions } from "./work-calls.js";
 import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 
-/** For telling the server of what is given up. */
-const lastWordsMs = 5_000;
-/** After their signals fired at a shutdown, handlers have this time for a last checkpoint. */
+/** The time limit for releasing a job that was given up at a shutdown. */
+const lastReleaseMs = 5_000;
+/** After their signals have fired at a shutdown, handlers have this long for a last checkpoint. */
 const lastCheckpointMs = 2_000;
-/** Results that may wait for their acknowledgement: then nothing more is fetched. */
-const unackedMax = 2_000;
-const unackedTextMax = 64 * 1024 * 1024;
+/** Nothing is fetched while this many failures and releases wait for the server. */
+const reportsMax = 2_000;
+/** Handlers that never wait start each other without the event loop running. After this time it gets a turn. */
+const turnMsMax = 10;
 
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
@@ -33,37 +38,40 @@ export interface WorkerParts {
   readonly middleware: readonly Middleware[];
   readonly keeper: LeaseKeeper;
   readonly vitals: Vitals;
-  /** Rings when room came free or something ended. */
-  readonly bell: ChangeSignal;
   readonly tell: (event: WorkerEvent) => void;
 }
 
-/** What a worker has in hand: jobs that wait for a free slot, run, or have ended and are being told to the server. */
+interface Loop {
+  acknowledge(delivery: Delivery, words: AckWords): void;
+  /** Asks for a call of `startWaiting` in the next turn of the event loop, and for a fetch if there is room. */
+  wake(): void;
+}
+
 export class Deliveries {
-  /** Everything that the server leased and has not heard the end of. Invariant: `ready` and what is `running` are among it. */
-  readonly held = new Map<string, Delivery>();
-  private ready: Delivery[] = [];
+  /** Every job that the server has leased to this worker and has not heard the end of. It includes those that wait or run. */
+  private readonly held = new Map<string, Delivery>();
+  private waiting: Delivery[] = [];
   private running = 0;
-  /** The time to finish is over: nothing more starts. */
-  private closing = false;
-  /** Fires when the worker ends: what still tries to reach the server gives up. */
+  /** Handlers that have lost their slot and still have not returned. */
+  private stuck = 0;
+  private reports = 0;
+  private readonly prefetch: Prefetch;
+  private turnStartMs = 0;
+  private overdueTimer: NodeJS.Timeout | undefined;
+  private isStopping = false;
+  /** True when the time to finish is over. */
+  private isGivingUp = false;
+  private onEmpty: (() => void) | undefined;
+  /** Fires when the worker has stopped, so that reports which still try to reach the server give up. */
   private readonly over = new AbortController();
-  private readonly acks: AckSender;
   private context = new AsyncResource("corvo.worker");
 
-  constructor(private readonly w: WorkerParts) {
-    this.acks = new AckSender(w.client, w.o.workerId, {
-      acked: (delivery) => {
-        this.release(delivery);
-        this.w.tell({ type: "acked", job: delivery.job });
-      },
-      refused: (delivery, outcome) => {
-        this.release(delivery);
-        this.w.tell({ type: "ack_refused", job: delivery.job, outcome });
-      },
-      invalid: (delivery, error) => void this.fail(delivery, error, {}),
-      trouble: (error, retryInMs) => this.w.tell({ type: "connection_lost", during: "ack", error, retryInMs }),
-    });
+  constructor(
+    private readonly w: WorkerParts,
+    private readonly loop: Loop,
+  ) {
+    this.prefetch = new Prefetch(w.o.concurrency, w.o.prefetch);
+    setMaxListeners(0, this.over.signal); // every report listens
   }
 
   /** Attempts start with the asynchronous context of this call. That switches on no hooks, which would slow down every promise. */
@@ -71,31 +79,57 @@ export class Deliveries {
     this.context = new AsyncResource("corvo.worker");
   }
 
-  /** Sends acknowledgements until `end`. */
-  readonly acknowledge = (): Promise<void> => this.acks.run();
-
-  /** Jobs that may be fetched now. */
-  room(): number {
-    const house = this.w.o.concurrency + this.w.o.prefetch;
-    const inHand = this.ready.length + this.running;
-    const unacked = this.held.size - inHand;
-    if (unacked >= Math.max(house, unackedMax) || this.acks.textLength > unackedTextMax) return 0;
-    return Math.min(house - inHand, 10_000);
+  /** How many more jobs could start at once. */
+  get freeSlots(): number {
+    return Math.max(0, this.w.o.concurrency - this.running - this.waiting.length);
   }
 
-  take(jobs: readonly FetchedJob[]): void {
-    const taken = jobs.map((job) => new Delivery(job, this.w.client, (lost) => this.lost(lost)));
+  /** Returns how many jobs may be fetched now. */
+  room(): number {
+    if (this.reports >= reportsMax) return 0;
+    return this.w.o.concurrency + this.prefetch.count(performance.now()) - this.running - this.waiting.length;
+  }
+
+  take(jobs: readonly FetchBatchJob[]): void {
+    if (jobs.length === 0) return;
+    const nowMs = performance.now();
+    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.w.client, this.onLost, nowMs));
     for (const delivery of taken) {
       this.held.get(delivery.job.id)?.lose(); // no heartbeat will ask for the earlier attempt any more
       this.held.set(delivery.job.id, delivery);
     }
     this.w.keeper.hold(taken);
-    this.ready.push(...taken);
+    const urgent: Delivery[] = [];
+    for (let i = 0; i < taken.length; i++)
+      if (taken[i].state === "ready") (jobs[i].startNow ? urgent : this.waiting).push(taken[i]);
+    if (urgent.length > 0) {
+      this.prefetch.suspend(nowMs);
+      this.waiting.unshift(...urgent);
+    }
+    this.startWaiting();
+    if (this.isStopping) return this.releaseWaiting();
+    // The server sends these jobs only for free slots, but a second fetch may have taken those meanwhile.
+    const mustNotWait = (one: Delivery) => one.job.attempt >= one.job.maxAttempts || urgent.includes(one);
+    if (this.waiting.some(mustNotWait)) this.releaseWaiting(mustNotWait);
+    this.watchWaiting();
   }
 
-  startReady(): void {
-    while (this.running < this.w.o.concurrency && !this.closing) {
-      const delivery = this.ready.shift();
+  /** Fills the free slots. */
+  startWaiting(): void {
+    this.turnStartMs = performance.now();
+    this.fillSlots(this.turnStartMs);
+  }
+
+  /** Releases the jobs that have not started, and from now on every job that arrives. */
+  stopStarting(): void {
+    this.isStopping = true;
+    this.releaseWaiting();
+  }
+
+  private fillSlots(nowMs: number): void {
+    if (this.waiting.length > 0 && this.isOverdue(this.waiting[0], nowMs)) this.releaseOverdue();
+    while (this.running < this.w.o.concurrency && !this.isStopping) {
+      const delivery = this.waiting.shift();
       if (!delivery) return;
       this.w.vitals.set("running", ++this.running);
       delivery.state = "running";
@@ -104,151 +138,197 @@ export class Deliveries {
     }
   }
 
-  /** One attempt. Never rejects. */
+  private isOverdue({ fetchedAtMs }: Delivery, nowMs: number): boolean {
+    return nowMs - fetchedAtMs > this.prefetch.waitMsMax;
+  }
+
+  /** Jobs that can start now are kept, because a release would only delay them further. */
+  private releaseOverdue(): void {
+    const starting = this.waiting.slice(0, this.w.o.concurrency - this.running);
+    this.prefetch.reset();
+    this.releaseWaiting((delivery) => !starting.includes(delivery));
+  }
+
+  /** One timer notices overdue jobs while all handlers are busy. */
+  private watchWaiting(): void {
+    if (this.overdueTimer || this.waiting.length === 0 || !Number.isFinite(this.prefetch.waitMsMax)) return;
+    const dueMs = this.waiting[0].fetchedAtMs + this.prefetch.waitMsMax;
+    const check = (): void => {
+      this.overdueTimer = undefined;
+      this.startWaiting();
+      this.watchWaiting();
+    };
+    this.overdueTimer = setTimeout(check, Math.max(0, dueMs - performance.now()) + 1);
+  }
+
+  private releaseWaiting(isChosen: (delivery: Delivery) => boolean = () => true): void {
+    const chosen = this.waiting.filter(isChosen);
+    this.waiting = this.waiting.filter((delivery) => !isChosen(delivery));
+    // Each released job becomes the first in its queue, so the last one goes first.
+    for (const delivery of chosen.reverse()) {
+      delivery.state = "finished";
+      void this.release(delivery, { unstarted: true });
+    }
+  }
+
+  /** Runs one attempt. Never rejects. */
   private async work(delivery: Delivery): Promise<void> {
     this.w.tell({ type: "started", job: delivery.job });
     const handling = this.w.handlings.get(delivery.job.queue);
     const timeoutMs = handling?.timeoutMs;
-    const timer =
-      timeoutMs === undefined
-        ? undefined
-        : setTimeout(() => void this.expire(delivery, handling, timeoutMs), timeoutMs);
+    if (timeoutMs !== undefined)
+      delivery.timer = setTimeout(() => void this.expire(delivery, handling, timeoutMs), timeoutMs);
+    const startMs = performance.now();
+    delivery.hasSlot = true;
     const verdict = await attempt(delivery, handling, this.w.middleware);
-    clearTimeout(timer);
-    this.w.vitals.set("running", --this.running);
-    if (delivery.state === "lost") this.release(delivery);
-    else if (delivery.state === "running") {
-      delivery.state = "finished";
-      if (delivery.acknowledged) {
-        this.w.tell({ type: "acked", job: delivery.job });
-        this.release(delivery);
-      } else void this.settle(delivery, verdict);
-    }
-    this.startReady();
-    this.w.bell.notify();
+    const nowMs = performance.now();
+    this.prefetch.recordHandler(nowMs - startMs);
+    if (delivery.timer) clearTimeout(delivery.timer);
+    if (!delivery.hasSlot) return this.w.vitals.set("stuck", --this.stuck);
+    this.freeSlot(delivery, verdict);
+    if (nowMs - this.turnStartMs < turnMsMax) this.fillSlots(nowMs);
   }
 
-  /** The attempt ends now. Its handler keeps its slot until it returns. */
+  /** `verdict` is undefined if the handler is stuck. */
+  private freeSlot(delivery: Delivery, verdict: Verdict | undefined): void {
+    delivery.hasSlot = false;
+    this.w.vitals.set("running", --this.running);
+    if (delivery.state === "lost") this.forget(delivery);
+    else if (delivery.state === "running") {
+      delivery.state = "finished";
+      if (delivery.acknowledged) this.forget(delivery, { type: "acked", job: delivery.job });
+      else if (verdict) this.report(delivery, verdict);
+    }
+    this.loop.wake();
+  }
+
+  /** Fails an attempt whose time limit has passed. */
   private async expire(delivery: Delivery, handling: Handling | undefined, timeoutMs: number): Promise<void> {
+    this.startGrace(delivery);
     if (delivery.state !== "running" || delivery.acknowledged) return;
     const message = `the handler has not ended after ${timeoutMs} ms`;
     const error = new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
     delivery.end(error);
-    await this.settle(delivery, await verdictOnError(error, delivery, handling));
+    this.report(delivery, await verdictOnError(error, delivery, handling));
   }
 
-  /** Tells the server how an attempt ended. Never rejects: if it cannot be told, the lease ends by itself. */
-  private async settle(delivery: Delivery, verdict: Verdict): Promise<void> {
-    if (verdict.call === "ack") return this.acks.add(delivery, verdict.words);
-    if (verdict.call === "release") return this.giveBack(delivery, verdict.how);
+  /** A handler that was told to stop keeps its slot for the grace period. JavaScript cannot stop it, so it may run on after that. */
+  private startGrace(delivery: Delivery): void {
+    clearTimeout(delivery.timer);
+    const giveUp = (): void => {
+      this.w.vitals.set("stuck", ++this.stuck);
+      this.w.tell({ type: "stuck", job: delivery.job });
+      this.freeSlot(delivery, undefined);
+    };
+    delivery.timer = setTimeout(giveUp, this.w.o.stuckGraceMs).unref();
+  }
+
+  /** Tells the server how an attempt has ended. If that is impossible, the lease expires by itself. */
+  private report(delivery: Delivery, verdict: Verdict): void {
+    if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.words);
+    else if (verdict.call === "release") void this.release(delivery, verdict.how);
     // What a handler throws because the worker stops says nothing about the job.
-    if (verdict.by === undefined && delivery.interrupted && this.closing) return this.giveBack(delivery, {});
-    return this.fail(delivery, verdict.thrown, verdict.how);
+    else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.release(delivery, {});
+    else void this.fail(delivery, verdict.thrown, verdict.how);
   }
 
-  private async fail(
-    delivery: Delivery,
-    thrown: unknown,
-    how: { retryAfterMs?: number; final?: boolean },
-  ): Promise<void> {
+  /** Reports a failed attempt. Never rejects. */
+  async fail(delivery: Delivery, thrown: unknown, how: { retryAfterMs?: number; final?: boolean } = {}): Promise<void> {
     const { job } = delivery;
     const { error, backtrace } = describe(thrown);
     try {
       const options = { ...how, backtrace, fence: job.fence };
-      const { status } = await this.told((once) => this.w.client.fail(job.id, error, { ...options, ...once }));
-      this.w.tell({ type: "failed", job, error: thrown, status });
+      const { status } = await this.persist((once) => this.w.client.fail(job.id, error, { ...options, ...once }));
+      this.forget(delivery, { type: "failed", job, error: thrown, status });
     } catch (cause) {
-      this.w.tell({ type: "fail_refused", job, error: thrown, cause: toCorvoError(cause) });
+      this.forget(delivery, { type: "fail_refused", job, error: thrown, cause: toCorvoError(cause) });
     }
-    this.release(delivery);
   }
 
-  private async giveBack(
-    delivery: Delivery,
-    how: { delayMs?: number; cancel?: boolean; reason?: string; checkpoint?: unknown },
-    timeoutMs?: number,
-  ): Promise<void> {
+  /** With a time limit in `how`, it gives up after that time. Never rejects. */
+  private async release(delivery: Delivery, how: ReleaseOptions): Promise<void> {
     const { job } = delivery;
     try {
-      const options = { ...how, fence: job.fence, timeoutMs };
-      await this.told((once) => this.w.client.release(job.id, { ...options, ...once }), timeoutMs === undefined);
-      this.w.tell({ type: how.cancel ? "cancelled" : "released", job });
+      const options = { ...how, fence: job.fence };
+      await this.persist((once) => this.w.client.release(job.id, { ...options, ...once }), how.timeoutMs === undefined);
+      this.forget(delivery, { type: how.cancel ? "cancelled" : "released", job });
     } catch (cause) {
       // Its checkpoint has no JSON, or is too large.
-      if (!(cause instanceof CorvoError) || isAboutContent(cause)) return this.fail(delivery, cause, {});
-      this.w.tell({ type: "release_refused", job, cause });
+      if (!(cause instanceof CorvoError) || isAboutContent(cause)) return this.fail(delivery, cause);
+      this.forget(delivery, { type: "release_refused", job, cause });
     }
-    this.release(delivery);
   }
 
-  /** Makes a call, however long the server is away, until the worker ends. Its request ID makes it count once. */
-  private async told<T>(
+  /** Retries a call for as long as the server is away, until the worker has stopped. Its request ID makes it count once. */
+  private async persist<T>(
     call: (once: { requestId: string; signal: AbortSignal }) => Promise<T>,
-    patient = true,
+    isPatient = true,
   ): Promise<T> {
     const once = { requestId: newRequestId(), signal: this.over.signal };
-    for (;;) {
-      try {
-        return await call(once);
-      } catch (thrown) {
-        const mayHelp = thrown instanceof CorvoError && (thrown.retryable || thrown.outcomeUnknown);
-        if (!patient || !mayHelp || thrown.reason === "CANCELLED") throw thrown;
-        await pause(jitteredMs(30, this.w.client.backoff), this.over.signal);
+    this.reports++;
+    try {
+      for (;;) {
+        try {
+          return await call(once);
+        } catch (thrown) {
+          const mayHelp = thrown instanceof CorvoError && (thrown.retryable || thrown.outcomeUnknown);
+          if (!isPatient || !mayHelp || thrown.reason === "CANCELLED") throw thrown;
+          await pause(jitteredMs(30, this.w.client.backoff), this.over.signal);
+        }
       }
+    } finally {
+      if (this.reports-- === reportsMax) this.loop.wake();
     }
   }
 
-  private lost(delivery: Delivery): void {
+  private readonly onLost = (delivery: Delivery): void => {
     this.w.keeper.drop(delivery);
-    const waiting = this.ready.indexOf(delivery);
-    if (waiting >= 0) {
-      this.ready.splice(waiting, 1);
-      this.release(delivery);
+    if (delivery.hasSlot) this.startGrace(delivery);
+    else {
+      this.waiting = this.waiting.filter((one) => one !== delivery);
+      this.forget(delivery);
+      this.loop.wake();
     }
     this.w.tell({ type: "lease_lost", job: delivery.job });
-  }
+  };
 
-  private release(delivery: Delivery): void {
+  /** Drops a job of which the server needs to hear nothing more. */
+  forget(delivery: Delivery, event?: WorkerEvent): void {
     this.w.keeper.drop(delivery);
     if (this.held.get(delivery.job.id) === delivery) this.held.delete(delivery.job.id);
-    this.w.bell.notify();
+    if (event) this.w.tell(event);
+    if (this.held.size === 0) this.onEmpty?.();
   }
 
   /**
-   * What is in hand may finish within `shutdownTimeoutMs`. Then signals fire, and 2 s later the rest is given back: another worker takes over at
-   * once, and the attempt does not count, as our end is no reason for a job to come nearer to its death.
+   * Lets running jobs finish within `shutdownTimeoutMs`. Then their signals fire, and 2 s later the rest is released:
+   * another worker takes over at once, and the attempt does not count.
    */
   async finish(): Promise<void> {
-    await this.emptied(this.w.o.shutdownTimeoutMs);
-    this.closing = true;
+    clearTimeout(this.overdueTimer);
+    await this.whenEmpty(this.w.o.shutdownTimeoutMs);
+    this.isGivingUp = true;
     const by = new CorvoError("the worker stops", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
-    this.ready = [];
-    const waiting = [...this.held.values()].filter(({ state }) => state === "ready");
-    const early = waiting.map((delivery) => this.giveUp(delivery));
-    await this.emptied(lastCheckpointMs);
-    const late = [...this.held.values()].filter((delivery) => !waiting.includes(delivery) && delivery.state !== "lost");
-    await Promise.all([...early, ...late.map((delivery) => this.giveUp(delivery))]);
+    await this.whenEmpty(lastCheckpointMs);
+    await Promise.all([...this.held.values()].map((delivery) => this.giveUp(delivery)));
+    this.over.abort();
   }
 
   private async giveUp(delivery: Delivery): Promise<void> {
+    clearTimeout(delivery.timer);
+    if (delivery.state === "lost") return;
     this.w.tell({ type: "given_up", job: delivery.job });
     // A result that the server has not acknowledged may have reached it.
     if (delivery.state === "finished") return;
     delivery.end(new CorvoError("the worker has stopped", { code: "aborted", reason: "SHUTDOWN" }));
-    await this.giveBack(delivery, {}, lastWordsMs);
+    await this.release(delivery, { timeoutMs: lastReleaseMs });
   }
 
-  private async emptied(withinMs: number): Promise<void> {
-    const deadline = new AbortController();
-    const timer = setTimeout(() => deadline.abort(), withinMs);
-    while (this.held.size > 0 && !deadline.signal.aborted) await this.w.bell.wait(deadline.signal);
-    clearTimeout(timer);
-  }
-
-  /** Breaks off what still tries to reach the server. */
-  end(): void {
-    this.over.abort();
-    this.acks.end();
+  private async whenEmpty(withinMs: number): Promise<void> {
+    if (this.held.size === 0) return;
+    const emptied = new AbortController();
+    this.onEmpty = () => emptied.abort();
+    await pause(withinMs, emptied.signal);
   }
 }

@@ -7,7 +7,7 @@ import type { FetchedJob } from "./views.js";
 export interface JobContext<Payload = unknown> {
   readonly job: FetchedJob<Payload>;
   /** Rises with every delivery: write it beside what you write elsewhere, and let your store refuse smaller ones. */
-  readonly fence: bigint;
+  readonly fence: number;
   /**
    * Fires with a CorvoError as its reason: `LEASE_LOST` (the job was cancelled, or the server gave it to another worker), `TIMEOUT` (of
    * `handlerTimeoutMs`), or `SHUTDOWN`: the worker stops, and what is not done within 2 s goes to another one; store a checkpoint. Hand it to
@@ -32,7 +32,7 @@ export interface JobContext<Payload = unknown> {
    * One step, whole or not at all: checkpoint, usage and jobs to add (children of this one). With `keep` the handler goes on; without it
    * the job is acknowledged by it, and what the handler returns counts for nothing. Rejects when the lease is lost.
    */
-  step(step: StepOptions): Promise<Stepped>;
+  step<Payloads extends readonly unknown[]>(step: StepOptions<Payloads>): Promise<Stepped>;
 }
 
 /**
@@ -44,6 +44,10 @@ export class Delivery implements JobContext {
   leaseExpiresAt: Date | undefined;
   /** A step has acknowledged it: nothing is left to tell. */
   acknowledged = false;
+  /** Whether its handler occupies one of the worker's slots. */
+  hasSlot = false;
+  /** For the handler's time limit, and then for its grace period. */
+  timer: NodeJS.Timeout | undefined;
   private abort: AbortController | undefined;
   /** Why its signal has fired. */
   private stoppedBy: CorvoError | undefined;
@@ -54,9 +58,10 @@ export class Delivery implements JobContext {
     readonly job: FetchedJob,
     private readonly client: CorvoClient,
     private readonly onLost: (delivery: Delivery) => void,
+    readonly fetchedAtMs = 0,
   ) {}
 
-  get fence(): bigint {
+  get fence(): number {
     return this.job.fence;
   }
 
@@ -107,7 +112,7 @@ export class Delivery implements JobContext {
     optional(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.stepTo(checkpoint));
   readonly progress = (progress: Record<string, unknown>): Promise<void> => optional(this.update({ progress }));
 
-  readonly step = async (step: StepOptions): Promise<Stepped> => {
+  readonly step = async <Payloads extends readonly unknown[]>(step: StepOptions<Payloads>): Promise<Stepped> => {
     if (this.lostBy) throw this.lostBy;
     const stepped = await this.client.step(this.job.id, { ...step, fence: this.job.fence });
     if (stepped.state !== "active") this.acknowledged = true;

@@ -69,6 +69,11 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
   if (signal?.aborted) return cancelled(signal.reason);
   const error = ConnectError.from(thrown);
   const detail = error.findDetails(ErrorDetailSchema)[0];
+  if (error.rawMessage === "HTTP 413") {
+    const message =
+      "a proxy rejected the request as too large (HTTP 413); raise its limit, such as client_max_body_size in nginx";
+    return new CorvoError(message, { code: "resource_exhausted", reason: "TOO_LARGE", cause: thrown });
+  }
   const code = Code[error.code].replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase();
   return new CorvoError(error.rawMessage || rootMessage(thrown), {
     code,

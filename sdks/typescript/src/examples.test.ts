@@ -122,6 +122,42 @@ test.each([
   expect(performance.now() - startMs).toBeGreaterThan(1_000);
 });
 
+test.each([
+  { program: "has no listener", listen: "", signal: "SIGTERM", lines: ["working", "drained"] },
+  {
+    program: "has a listener, which hears the signal once",
+    listen: `process.on("SIGTERM", () => { console.log("heard"); setTimeout(() => server.close(), 1500); });`,
+    signal: null,
+    lines: ["working", "heard", "drained"],
+  },
+])(
+  "after its worker has drained, a web server that $program reacts as without it",
+  async ({ listen, signal, lines }) => {
+    const program = `import { createServer } from "node:http";
+    import { connect, Worker } from "@corvo/sdk";
+    const server = createServer().listen(0, "127.0.0.1");
+    ${listen}
+    const client = connect();
+    const queue = "beside-" + process.pid;
+    await client.enqueue(queue, 1);
+    new Worker(client).handle(queue, () => console.log("working")).run().then(() => console.log("drained"));`;
+    const { child, until, end } = run(["--input-type=module", "-e", program]);
+    await until(/^working$/);
+    child.kill("SIGTERM");
+    expect((await end).lines).toEqual(lines);
+    expect(child.signalCode).toBe(signal);
+  },
+);
+
+test("an idle stream does not keep a producer alive", async () => {
+  const program = `import { connect } from "@corvo/sdk";
+    const client = connect();
+    for (let n = 0; n < 20; n++) await client.enqueue("idle-stream", n);
+    setTimeout(() => console.log("still alive"), 2000).unref();
+    console.log("sent");`;
+  expect(await run(["--input-type=module", "-e", program]).end).toEqual({ code: 0, lines: ["sent"] });
+});
+
 test("a worker switches on no async hooks, which would slow down every promise", async () => {
   const program = `import { executionAsyncId } from "node:async_hooks";
     import { connect, Worker } from "@corvo/sdk";

@@ -1,5 +1,6 @@
 import type { CorvoClient } from "./client.js";
 import { CorvoError, cancelled, toCorvoError } from "./errors.js";
+import { parseExactly } from "./json.js";
 import { pause } from "./retry.js";
 import type { JobEvent, JobInfo } from "./views.js";
 
@@ -174,8 +175,8 @@ function isPassing(thrown: unknown): boolean {
 }
 
 /** What the handler of an ended job returned; throws when it was not completed. */
-export function resultOf({ id, state, result, errors, releaseReason }: JobInfo): unknown {
-  if (state === "completed") return result;
+export function resultOf({ id, state, resultJson, errors, releaseReason }: JobInfo): unknown {
+  if (state === "completed") return resultJson === "" ? undefined : parseExactly(resultJson, "result");
   const why = state === "cancelled" ? releaseReason : errors.at(-1)?.error;
   throw new CorvoError(why || `job ${id} is ${state}`, { code: "aborted", reason: "JOB_FAILED", job: id });
 }

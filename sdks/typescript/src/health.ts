@@ -5,6 +5,7 @@ const names = [
   "answeredAtMs",
   "running",
   "slots",
+  "stuck",
   "started",
   "acked",
   "failed",
@@ -13,6 +14,7 @@ const names = [
   "lease_lost",
   "ack_refused",
 ] as const;
+const firstEvent = names.indexOf("started");
 export type Vital = (typeof names)[number];
 
 /**
@@ -33,7 +35,7 @@ export class Vitals {
   }
   /** Counts an event, if it is one of those that are counted. */
   count(name: string): void {
-    const at = names.indexOf(name as Vital);
+    const at = names.indexOf(name as Vital, firstEvent);
     if (at >= 0) this.cells[at]++;
   }
 }
@@ -55,7 +57,8 @@ export function healthAddress(given: string | number): HealthAddress {
 const readyMs = 60_000;
 
 /**
- * Serves `/livez`, `/readyz` and `/metrics`. The worker is alive unless its event loop has been silent for ten leases. A server that is away is no
+ * Serves `/livez`, `/readyz` and `/metrics`. The worker is alive unless its event loop has been silent for ten leases, or as many handlers
+ * are stuck as it has slots. A server that is away is no
  * reason to restart a worker. `silentMs`: how long the loop has been silent.
  */
 export async function serveHealth(
@@ -67,7 +70,11 @@ export async function serveHealth(
   const { createServer } = await import("node:http"); // most workers serve nothing
   const server = createServer((request, response) => {
     const [path] = (request.url ?? "").split("?");
-    if (path === "/livez") return say(response, silentMs() < 10 * leaseMs, "the event loop is blocked");
+    if (path === "/livez") {
+      const stuck = vitals.get("stuck");
+      if (stuck >= vitals.get("slots")) return say(response, false, `${stuck} handlers are stuck`);
+      return say(response, silentMs() < 10 * leaseMs, "the event loop is blocked");
+    }
     if (path === "/readyz")
       return say(response, Date.now() - vitals.get("answeredAtMs") < readyMs, "no server has answered for a minute");
     if (path !== "/metrics") return say(response, false, "not found", 404);
@@ -88,7 +95,7 @@ function say(response: ServerResponse, fine: boolean, otherwise: string, status 
 }
 
 function metrics(vitals: Vitals, silentMs: number): string {
-  const counted = names.slice(names.indexOf("started"));
+  const counted = names.slice(firstEvent);
   return [
     "# HELP corvo_worker_running Handlers that run now.",
     "# TYPE corvo_worker_running gauge",
@@ -96,6 +103,9 @@ function metrics(vitals: Vitals, silentMs: number): string {
     "# HELP corvo_worker_slots Handlers that may run at a time.",
     "# TYPE corvo_worker_slots gauge",
     `corvo_worker_slots ${vitals.get("slots")}`,
+    "# HELP corvo_worker_stuck Handlers that have lost their slot and still have not returned.",
+    "# TYPE corvo_worker_stuck gauge",
+    `corvo_worker_stuck ${vitals.get("stuck")}`,
     "# HELP corvo_worker_events_total Jobs by what happened to them.",
     "# TYPE corvo_worker_events_total counter",
     ...counted.map((event) => `corvo_worker_events_total{event="${event}"} ${vitals.get(event)}`),

@@ -8,9 +8,8 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type HealthAddress, serveHealth, Vitals } from "./health.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
 import { LoopWatch } from "./loop-watch.js";
-import type { Connecting } from "./node-transport.js";
+import { type Connecting, openTransport } from "./node-transport.js";
 import { defaultBackoff, repeat } from "./retry.js";
-import { openServers } from "./sessions.js";
 import { type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
 
 /** What a worker starts with. */
@@ -27,9 +26,10 @@ export interface ThreadOrder {
 
 /** What its event loop tells. A job can be in both lists: it was dropped, then leased again. */
 export interface ToThread {
-  readonly hold?: { readonly ids: readonly string[]; readonly fences: readonly bigint[] };
+  readonly hold?: { readonly ids: readonly string[]; readonly fences: readonly number[] };
   readonly drop?: readonly string[];
   readonly bearerToken?: string;
+  readonly facts?: WorkerFacts;
   /** The worker has ended. The port closes when health is not served any more. */
   readonly end?: true;
 }
@@ -49,8 +49,10 @@ const tryMs = 10_000;
 
 parentPort?.on("message", ({ port, order }: { port: MessagePort; order: ThreadOrder }) => void serve(port, order));
 
-async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseMs, memory, health }: ThreadOrder) {
-  const leases = new Map<string, bigint>();
+async function serve(port: MessagePort, order: ThreadOrder) {
+  const { connecting, awaitsToken, leaseMs, memory, health } = order;
+  let { facts } = order;
+  const leases = new Map<string, number>();
   const vitals = new Vitals(memory);
   const over = new AbortController();
   const tell = (word: FromThread): void => port.postMessage(word);
@@ -61,8 +63,9 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
   const watch = new LoopWatch(vitals, (sinceMs) => {
     if (leases.size > 0) tell({ type: "blocked", ids: [...leases.keys()].slice(0, 100), sinceMs });
   });
-  port.on("message", ({ hold, drop, bearerToken, end }: ToThread) => {
+  port.on("message", ({ hold, drop, bearerToken, end, facts: newFacts }: ToThread) => {
     if (end) return void close();
+    facts = newFacts ?? facts;
     for (const id of drop ?? []) leases.delete(id);
     hold?.ids.forEach((id, i) => void leases.set(id, hold.fences[i]));
     if (bearerToken !== undefined) {
@@ -92,15 +95,8 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
   if (!connecting) return;
 
   const bearerToken = token && (async () => (await token) ?? "");
-  const { transport, close: disconnect } = openServers(
-    { ...connecting, bearerToken },
-    { impatient: true },
-    (unary) => ({
-      unary,
-      stream: () => Promise.reject(new Error("the heartbeat thread opens no streams")),
-    }),
-  );
-  const rpc = createClient(WorkerService, transport);
+  const { routes, close: disconnect } = openTransport({ ...connecting, bearerToken }, { impatient: true });
+  const rpc = createClient(WorkerService, routes.transport);
   let toldGivenUp = false;
   const intervalMs = leaseMs / 3;
   const leaseDuration = Math.ceil(leaseMs / 1000);
@@ -117,7 +113,7 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
       return stuck ? undefined : [...leases].map(([id, fence]) => ({ id, fence }));
     },
     send: async (some) => {
-      const jobs = Object.fromEntries(some.map(({ id, fence }) => [id, { fence, leaseDuration }]));
+      const jobs = Object.fromEntries(some.map(({ id, fence }) => [id, { fence: BigInt(fence), leaseDuration }]));
       const policy = {
         timeoutMs: intervalMs,
         tries: 10,

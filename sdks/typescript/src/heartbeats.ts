@@ -7,7 +7,7 @@ const jobsPerCall = 1_000;
 
 export interface Lease {
   readonly id: string;
-  readonly fence: bigint;
+  readonly fence: number;
 }
 
 export interface HeartbeatOptions {

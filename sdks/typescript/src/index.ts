@@ -1,4 +1,5 @@
 export * from "./common-exports.js";
 export { type ConnectOptions, connect } from "./node.js";
-export { agent, type Ending, Outcome, outcome } from "./outcome.js";
+export { agent, type CompleteOptions, type Ending, Outcome, outcome } from "./outcome.js";
+export type { TlsOptions } from "./sockets.js";
 export * from "./worker.js";

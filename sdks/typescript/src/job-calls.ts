@@ -1,8 +1,8 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { CorvoError } from "./errors.js";
 import { type Explanation, explanation } from "./explain.js";
-import { checkedQueue } from "./job.js";
-import { jsonText } from "./requests.js";
+import { checkedQueue, type JobId } from "./job.js";
+import { exactJson, jsonText } from "./json.js";
 import { type ClusterStatus, clusterStatus } from "./status.js";
 import { JobInfo, type QueueInfo, queueInfo, type WorkerInfo, type WorkerOrder, workerInfo } from "./views.js";
 import { WorkCalls } from "./work-calls.js";
@@ -16,10 +16,10 @@ const jobsPerCall = 100;
  */
 export class JobCalls extends WorkCalls {
   /** Everything about a job. Rejects with reason `NOT_FOUND` when there is none. */
-  async job(id: string, options: CallOptions = {}): Promise<JobInfo> {
+  async job<Result = unknown>(id: JobId<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
     const { job } = await this.repeat(options, (o) => this.rpc.jobs.getJob({ jobId: id }, o));
     if (!job) throw new CorvoError(`job "${id}" not found`, { code: "not_found", reason: "NOT_FOUND" });
-    return new JobInfo(job);
+    return new JobInfo<Result>(job);
   }
 
   /** Why a job is not running, its exact place in line, and an estimate of when it starts. */
@@ -73,7 +73,7 @@ export class JobCalls extends WorkCalls {
   ): Promise<void> {
     const { note = "" } = revision;
     const texts = {
-      payloadJson: jsonText(revision.payload, "payload"),
+      payloadJson: exactJson(revision.payload, "payload"),
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
     };
     await this.change(options, (o, requestId) =>

@@ -16,16 +16,31 @@ export interface JobDefinition<Payload, Result = void, Received = Payload> {
 /** A kind of job, or the name of a queue. */
 export type AnyJob = JobDefinition<never, unknown, unknown> | JobDefinition<unknown, unknown, unknown> | string;
 
+/** The ID of a job. It is a plain string that remembers the type of the job's result, for `finished` and `job`. */
+export type JobId<Result = unknown> = string & { readonly resultType?: Result };
+
+/** From the highest to the lowest. */
+export type Priority = "critical" | "high" | "normal" | "3" | "4" | "5" | "6" | "7" | "8" | "9";
+
 /** Options of one job. Durations are whole milliseconds or are rounded up to them. */
 export interface EnqueueOptions {
   /** W3C trace context that the worker continues. Default: the active span's, where `@opentelemetry/api` is set up. */
   traceparent?: string;
   /** Default `normal`. */
-  priority?: "critical" | "high" | "normal";
+  priority?: Priority;
   /** At most one live job per queue holds a key, 1 to 255 bytes: adding another answers with the holder. Default: not unique. */
   uniqueKey?: string;
   /** How long the key stays held after the job was completed, in seconds. Default 0. */
   uniquePeriodSeconds?: number;
+  /**
+   * Up to 255 bytes. For 24 hours, another enqueue with this key adds nothing and returns this job as a duplicate, even after
+   * the job has finished. The key applies to all queues of the namespace. Default: none.
+   */
+  idempotencyKey?: string;
+  /** An `http` or `https` URL that receives a POST when the job is completed, dead or cancelled. Default: none. */
+  callbackUrl?: string;
+  /** Records a job that another system has already processed. It is stored with this outcome, and no worker gets it. */
+  ending?: { state: "completed" | "dead" | "cancelled"; result?: unknown; error?: string; attempts?: number };
   /** Attempts in total, at most 1,000,000. Default 3. */
   maxAttempts?: number;
   /**
@@ -63,17 +78,56 @@ export interface EnqueueOptions {
 
 /** What follows the first step of a chain. */
 export interface ChainOptions {
-  /** The steps behind the first. Their payloads are added to `previous_job_id` and `previous_result`. */
-  then: readonly ChainStep[];
-  /** Added once, when a step dies; finds `failed_job_id`, `failed_step` and `error` in its payload. */
-  onFailure?: ChainStep;
+  /** The steps after the first. The server adds `previous_job_id` and `previous_result` to their payloads. */
+  then: readonly FollowUp[];
+  /** Added once if a step dies. The server adds `failed_job_id`, `failed_step` and `error` to its payload. */
+  onFailure?: FollowUp;
   /** Added once, when the last step is completed or a step ends the chain. */
-  onExit?: ChainStep;
+  onExit?: FollowUp;
 }
 
-export interface ChainStep {
-  job: AnyJob;
-  payload?: Record<string, unknown>;
+/** The options that a job can have if the server adds it later. */
+export const followUpOptions = [
+  "priority",
+  "maxAttempts",
+  "backoff",
+  "backoffBaseMs",
+  "backoffMaxMs",
+  "delayMs",
+  "expireAfterMs",
+  "tags",
+  "agent",
+] as const;
+export type FollowUpOptions = Pick<EnqueueOptions, (typeof followUpOptions)[number]>;
+
+declare const checkedPayload: unique symbol;
+
+/**
+ * A job that the server adds later: a step of a chain, or the callback of a batch. Write it as an object if `job` is the name
+ * of a queue. For a job definition, use `followUp`, which checks the type of the payload.
+ */
+export type FollowUp = { payload?: unknown; options?: FollowUpOptions } & (
+  | { job: string }
+  | { job: AnyJob; readonly [checkedPayload]: true }
+);
+
+type AddedByChain = "previous_job_id" | "previous_result" | "failed_job_id" | "failed_step" | "error";
+type OwnPayload<Payload> = Payload extends object
+  ? keyof Payload & AddedByChain extends never
+    ? Payload
+    : Omit<Payload, AddedByChain> & Partial<Payload>
+  : Payload;
+
+/**
+ * Makes a step of a chain or the callback of a batch from a job definition. The job gets the definition's options. You can
+ * leave out the fields of the payload that a chain adds, such as `previous_result`.
+ */
+export function followUp<Payload>(
+  job: JobDefinition<Payload, unknown, unknown>,
+  payload: NoInfer<OwnPayload<Payload>>,
+  options?: FollowUpOptions,
+): FollowUp {
+  return { job, payload, options } as FollowUp;
 }
 
 /**

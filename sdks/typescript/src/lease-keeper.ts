@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort, Worker as Thread } from "node:worker_threads";
+import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CorvoClient } from "./client.js";
 import type { Delivery } from "./delivery.js";
 import { CorvoError } from "./errors.js";
@@ -61,10 +62,11 @@ export class LeaseKeeper {
    * Renews leases that may have been granted long ago, and returns the jobs that are still this worker's. Only the server knows: leases stand
    * still while it is away.
    */
-  async confirmed<Job extends Lease>(jobs: Job[], signal: AbortSignal): Promise<Job[]> {
+  async confirmed(jobs: FetchBatchJob[], signal: AbortSignal): Promise<FetchBatchJob[]> {
     if (jobs.length === 0) return jobs;
-    const answer = await this.client.beat(this.renewals(jobs), { timeoutMs: this.o.leaseMs / 3, signal });
-    return jobs.filter(({ id }) => answer.jobs.get(id)?.status !== "cancel");
+    const leases = jobs.map(({ jobId, fence }) => ({ id: jobId, fence: Number(fence) }));
+    const answer = await this.client.beat(this.renewals(leases), { timeoutMs: this.o.leaseMs / 3, signal });
+    return jobs.filter(({ jobId }) => answer.jobs.get(jobId)?.status !== "cancel");
   }
 
   private renewals(leases: readonly Lease[]): Map<string, Heartbeat> {
@@ -77,6 +79,11 @@ export class LeaseKeeper {
     if (this.leases.get(id) !== delivery) return;
     this.leases.delete(id);
     if (this.port) this.dropped.push(id);
+  }
+
+  /** Call it when the worker's queues have changed. */
+  refreshFacts(): void {
+    this.post({ facts: this.o.facts() });
   }
 
   /** Serves health, if that is wanted. Rejects when its address cannot be had. */
@@ -100,10 +107,9 @@ export class LeaseKeeper {
 
   /** Renews leases until the signal fires. */
   async run(signal: AbortSignal): Promise<void> {
-    const facts = this.o.facts();
     const intervalMs = this.o.leaseMs / 3;
     await heartbeats({
-      named: facts !== undefined,
+      named: this.o.facts() !== undefined,
       intervalMs,
       signal,
       leases: () => (this.relieved ? undefined : [...this.leases.values()].map(({ job }) => job)),
@@ -111,7 +117,7 @@ export class LeaseKeeper {
         this.client.beat(this.renewals(leases), {
           timeoutMs: intervalMs,
           signal,
-          worker: facts,
+          worker: this.o.facts(),
         }),
       answered: (answer, leases) => this.answered(answer, leases),
       failed: (error) => this.listener.failed(error),

@@ -72,7 +72,7 @@ test("a refusal in a later request says what was added, and the same call adds t
 });
 
 test("a batch of any length has its callback", async () => {
-  const { batchId, jobs: added } = await client.enqueueBatch(jobs("members", 10_001, 1), { queue: "all-done" });
+  const { batchId, jobs: added } = await client.enqueueBatch(jobs("members", 10_001, 1), { job: "all-done" });
   expect(added).toHaveLength(10_001);
   expect(await client.batches.get(batchId)).toMatchObject({
     state: "running",

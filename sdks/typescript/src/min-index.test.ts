@@ -24,7 +24,7 @@ function recorder(): { transport: Transport; asked: { name: string; minIndex: un
 
 test("atLeast: every read asks for the index, writes do not, and an index of its own stays", async () => {
   const { transport, asked } = recorder();
-  const client = new CorvoClient({ transport }).atLeast(77n);
+  const client = new CorvoClient({ transport }).atLeast(77);
   await client.queues();
   await client.jobs(["job_1"]);
   await client.explain("job_1");

@@ -1,73 +1,99 @@
-import { readFileSync } from "node:fs";
-import type { DescMethod } from "@bufbuild/protobuf";
-import type { Interceptor, Transport } from "@connectrpc/connect";
-import { createConnectTransport } from "@connectrpc/connect-node";
+// Puts together the transport for Node: an HTTP client and streams of frames for each server, and the choice among them.
+import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
+import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { probeLeader } from "./leader-probe.js";
+import { Endpoint, type EndpointOptions } from "./endpoint.js";
+import { FrameStreams } from "./frame-streams.js";
+import type { FrameRoutes } from "./frames.js";
+import type { ProbeConnection } from "./leader-probe.js";
 import { messageBytesMax } from "./message-size.js";
-import { noStaleReads, openServers } from "./sessions.js";
-import { baseUrlOf, type Credentials, identify } from "./transport-options.js";
+import { type OpenServer, Servers } from "./servers.js";
+import type { Serves } from "./silence.js";
+import { type Credentials, Identity, identify } from "./transport-options.js";
 
-/** All in PEM. */
-export interface TlsOptions {
-  /** Certificates of the authorities that are trusted. Default: the file of `CORVO_CA_CERT`, else those of Node. */
-  ca?: string | Buffer;
-  /** Certificate and key of this client, for servers that want one. Default: the files of `CORVO_CLIENT_CERT` and `CORVO_CLIENT_KEY`. */
-  cert?: string | Buffer;
-  key?: string | Buffer;
-}
-
-/** To which servers, as whom. Everything in it but a function as `bearerToken` can be sent to another thread. */
-export interface Connecting extends Credentials {
+/** To which servers, and as whom. Everything in it except a function as `bearerToken` can be sent to another thread. */
+export interface Connecting extends Credentials, EndpointOptions {
   readonly urls: readonly string[];
-  readonly tls: TlsOptions;
 }
 
 export interface OpenTransport {
-  transport: Transport;
+  routes: FrameRoutes;
   close: () => void;
 }
 
-const withNoStaleReads: Interceptor = (next) => (request) => {
-  request.header.set(noStaleReads, "1");
-  return next(request);
-};
+interface OpenOptions {
+  /** Whether a call that times out is also a reason to move on to the next server. */
+  impatient?: boolean;
+  /** Without it, the client stays with the given URLs. */
+  probeLeader?: (leader: ProbeConnection, current: ProbeConnection) => Promise<boolean>;
+}
 
-const direct = new Set<DescMethod>([WorkerService.method.enqueue, WorkerService.method.enqueueBatch]);
+/** A node without a leader must not respond from its old state. With this header it rejects the call, which then goes to the next server. */
+const noStaleReads = { "x-corvo-no-stale-reads": "1" };
 
-/** For all calls. Those that add jobs take the short way of `directCalls`. */
-export function openTransport(connecting: Connecting): OpenTransport {
-  return openServers(connecting, { probeLeader }, (directCall, baseUrl, sessionManager, identity) => {
-    const { unary, stream } = createConnectTransport({
-      baseUrl,
-      httpVersion: "2",
-      useBinaryFormat: true,
-      // A server that refuses a message while it is being sent ends the connection, and every other call on it.
-      writeMaxBytes: messageBytesMax,
-      interceptors: [identify(identity), withNoStaleReads],
-      sessionManager,
-    });
-    return { unary: (method, ...rest) => (direct.has(method) ? directCall : unary)(method, ...rest), stream };
+export function openTransport(connecting: Connecting, { impatient, probeLeader }: OpenOptions = {}): OpenTransport {
+  const identity = new Identity(connecting, noStaleReads);
+  const endpoints = new Set<Endpoint>();
+  let isClosed = false;
+  const openEndpoint = (url: string, onSilence?: (error: ConnectError) => void): Endpoint => {
+    const endpoint = new Endpoint(url, connecting, onSilence);
+    endpoints.add(endpoint);
+    if (isClosed) endpoint.close();
+    return endpoint;
+  };
+  const open: OpenServer = (url, { onSilence, onHeaders }) => {
+    const endpoint = openEndpoint(url, onSilence);
+    const streams = new FrameStreams(endpoint, url, identity, onHeaders);
+    return {
+      transport: transportOf(url, endpoint, [identify(identity)]),
+      sendOnStream: (frame) => streams.send(frame),
+      disconnect: () =>
+        endpoint.disconnect(new ConnectError(`${url} does not serve calls, but another node does`, Code.Unavailable)),
+    };
+  };
+  // A probe has a connection of its own, because large requests can hold up the one that is in use.
+  const openForProbe = (url: string): ProbeConnection => {
+    const endpoint = openEndpoint(url);
+    return {
+      withCredential: transportOf(url, endpoint, [identify(identity)]).unary,
+      withoutCredential: transportOf(url, endpoint, []).unary,
+      close() {
+        endpoints.delete(endpoint);
+        endpoint.close();
+      },
+    };
+  };
+  const probe =
+    probeLeader &&
+    (async (leader: string, current: string) => probeLeader(openForProbe(leader), openForProbe(current)));
+  const serves: Serves = (url, signal) => {
+    const { withCredential, close } = openForProbe(url);
+    return withCredential(WorkerService.method.getServerInfo, signal, undefined, undefined, {})
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(close);
+  };
+  const close = (): void => {
+    isClosed = true;
+    identity.cancel();
+    for (const endpoint of endpoints) endpoint.close();
+  };
+  return { routes: new Servers(connecting.urls, open, { impatient, probe, serves }), close };
+}
+
+function transportOf(baseUrl: string, { httpClient }: Endpoint, interceptors: Interceptor[]): Transport {
+  return createTransport({
+    baseUrl,
+    httpClient,
+    interceptors,
+    useBinaryFormat: true,
+    acceptCompression: [],
+    sendCompression: null,
+    compressMinBytes: 0,
+    readMaxBytes: 2 ** 32 - 1,
+    // A server that rejects a message while it is being sent closes the connection, and with it every other call.
+    writeMaxBytes: messageBytesMax,
   });
-}
-
-export function urlsOf(given: string | readonly string[]): string[] {
-  const urls = (typeof given === "string" ? given.split(",") : given).map((url) => baseUrlOf(url.trim()));
-  for (const url of urls)
-    if (!/^https?:\/\/[^/]/i.test(url) || !URL.canParse(url))
-      throw new TypeError(`url: "${url}" is not an address like http://localhost:8080`);
-  if (urls.length === 0) throw new TypeError("url: the list has no address");
-  return urls;
-}
-
-export function tlsOf({ ca, cert, key }: TlsOptions = {}): TlsOptions {
-  const file = (name: string): Buffer | undefined => {
-    const path = process.env[name];
-    return path ? readFileSync(path) : undefined;
-  };
-  return {
-    ca: ca ?? file("CORVO_CA_CERT"),
-    cert: cert ?? file("CORVO_CLIENT_CERT"),
-    key: key ?? file("CORVO_CLIENT_KEY"),
-  };
 }

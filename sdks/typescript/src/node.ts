@@ -1,16 +1,20 @@
+// `connect`, which makes a client for Node from options and environment variables.
 import { setMaxListeners } from "node:events";
-import { hostname } from "node:os";
+import { readFileSync } from "node:fs";
 import { CorvoClient } from "./client.js";
 import type { RetryOptions } from "./client-options.js";
-import { openTransport, type TlsOptions, tlsOf, urlsOf } from "./node-transport.js";
-import type { Credentials } from "./transport-options.js";
-
-export type { TlsOptions } from "./node-transport.js";
+import { Enqueuer } from "./enqueuer.js";
+import { probeLeader } from "./leader-probe.js";
+import { openTransport } from "./node-transport.js";
+import { proxyFor } from "./proxy.js";
+import type { RetryPolicy } from "./retry.js";
+import type { TlsOptions } from "./sockets.js";
+import { baseUrlOf, type Credentials } from "./transport-options.js";
 
 export interface ConnectOptions extends Credentials, RetryOptions {
   /**
-   * Of a server, or of several servers of one cluster, also as one text with commas: another one is used when one does not answer. Default
-   * `CORVO_SERVER`, else `http://localhost:8080`.
+   * The URL of a server, which may have a path. For a cluster, give several URLs as a list or separated by commas: when one
+   * node does not respond, the client uses the next. Default: `CORVO_SERVER`, or else `http://localhost:8080`.
    */
   url?: string | readonly string[];
   /** For servers with `https`. */
@@ -19,27 +23,74 @@ export interface ConnectOptions extends Credentials, RetryOptions {
   apiKey?: string;
   /** Namespace to work in, for those who may choose; it must exist. Default `CORVO_NAMESPACE`, else the key's own. */
   namespace?: string;
+  /**
+   * `auto` uses HTTP/2 and its streams where they work, and otherwise falls back to single requests and to HTTP/1.1.
+   * `http1` always uses HTTP/1.1. Default: `CORVO_TRANSPORT`, or else `auto`.
+   */
+  transport?: "auto" | "http1";
+  /**
+   * Whether the client moves to the leader of a cluster once it has checked that it can reach it. With false, it uses only
+   * the URLs that you gave it. Default: `CORVO_FOLLOW_LEADER`, or else true.
+   */
+  followLeader?: boolean;
 }
 
 /**
- * A client over HTTP/2 for Node: one connection, opened by the first call, reopened when it breaks. An idle connection does not keep the
- * process alive; `close` ends it at once.
+ * Returns a client for Node. Its first call opens a connection, which is reopened when it breaks. An idle connection does
+ * not keep the process alive. The client honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`. Throws a `TypeError` if an
+ * option or a variable is invalid.
  */
 export function connect(options: ConnectOptions = {}): CorvoClient {
-  const urls = urlsOf(options.url ?? process.env.CORVO_SERVER ?? "http://localhost:8080");
-  const apiKey = options.apiKey ?? process.env.CORVO_API_KEY;
-  const namespace = options.namespace ?? process.env.CORVO_NAMESPACE;
-  const connecting = { urls, tls: tlsOf(options.tls), bearerToken: options.bearerToken, apiKey, namespace };
-  const { transport, close: onClose } = openTransport(connecting);
-  // Every call that waits for its next try listens, and Node warns from the eleventh on.
-  const onOpen = (closed: AbortSignal): void => setMaxListeners(0, closed);
-  return new CorvoClient({ ...options, transport, connecting, onOpen, onClose });
+  const { env } = process;
+  const url = options.url ?? env.CORVO_SERVER;
+  const connecting = {
+    urls: urlsOf(url ?? "http://localhost:8080"),
+    isDefaultUrl: url === undefined,
+    tls: tlsOf(options.tls),
+    transport: choice("transport", options.transport, "CORVO_TRANSPORT", ["auto", "http1"]),
+    bearerToken: options.bearerToken,
+    apiKey: options.apiKey ?? env.CORVO_API_KEY,
+    namespace: options.namespace ?? env.CORVO_NAMESPACE,
+  };
+  const follows = choice("followLeader", options.followLeader, "CORVO_FOLLOW_LEADER", [true, false]);
+  const { routes, close } = openTransport(connecting, { probeLeader: follows ? probeLeader : undefined });
+  const openEnqueuer = (policy: RetryPolicy): Enqueuer | undefined => {
+    // Every call that waits for its next try listens, and Node warns from the eleventh on.
+    setMaxListeners(0, policy.closed);
+    // A function may return another user's token for each call, and such calls must not share a request.
+    return typeof options.bearerToken === "function" ? undefined : new Enqueuer(routes, policy);
+  };
+  const node = { connecting, routes, openEnqueuer };
+  return new CorvoClient({ ...options, transport: routes.transport, node, onClose: close });
 }
 
-let workers = 0;
+/** Returns the option, or else the variable, or else the first of the allowed values. */
+function choice<const T>(option: string, given: T | undefined, variable: string, allowed: readonly T[]): T {
+  const text = String(given ?? (process.env[variable] || allowed[0]));
+  const found = allowed.find((one) => String(one) === text);
+  if (found !== undefined) return found;
+  throw new TypeError(`Invalid ${given === undefined ? variable : option} "${text}": use ${allowed.join(" or ")}.`);
+}
 
-/** `host:pid`, and from the second worker of a process on a number: tells workers apart. */
-export function defaultWorkerId(): string {
-  const number = ++workers;
-  return `${hostname()}:${process.pid}${number > 1 ? `:${number}` : ""}`;
+function urlsOf(given: string | readonly string[]): string[] {
+  const urls = (typeof given === "string" ? given.split(",") : given).map((url) => baseUrlOf(url.trim()));
+  for (const url of urls) {
+    if (!/^https?:\/\/[^/]/i.test(url) || !URL.canParse(url))
+      throw new TypeError(`url: "${url}" is not an address like http://localhost:8080`);
+    proxyFor(new URL(url)); // reports an invalid variable now
+  }
+  if (urls.length === 0) throw new TypeError("url: the list has no address");
+  return urls;
+}
+
+function tlsOf({ ca, cert, key }: TlsOptions = {}): TlsOptions {
+  const file = (name: string): Buffer | undefined => {
+    const path = process.env[name];
+    return path ? readFileSync(path) : undefined;
+  };
+  return {
+    ca: ca ?? file("CORVO_CA_CERT"),
+    cert: cert ?? file("CORVO_CLIENT_CERT"),
+    key: key ?? file("CORVO_CLIENT_KEY"),
+  };
 }

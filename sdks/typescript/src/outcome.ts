@@ -1,5 +1,6 @@
-import { type AckWords, type IterationOptions, usageWords } from "./agent.js";
-import { checkedDelayMs, jsonText } from "./requests.js";
+import { type AckWords, type Artifact, type IterationOptions, usageWords } from "./agent.js";
+import { jsonText } from "./json.js";
+import { checkedDelayMs } from "./requests.js";
 
 /** How an attempt ends when it does not simply return a result or fail. */
 export type Ending =
@@ -8,8 +9,17 @@ export type Ending =
   | { readonly kind: "snooze"; readonly delayMs: number; readonly reason?: string; readonly checkpoint?: unknown }
   | { readonly kind: "cancel"; readonly reason?: string }
   | { readonly kind: "release"; readonly checkpoint?: unknown }
-  | ({ readonly kind: "continue" | "done"; readonly result?: unknown } & IterationOptions)
+  | ({ readonly kind: "continue"; readonly result?: unknown } & IterationOptions)
+  | ({ readonly kind: "done"; readonly result?: unknown } & CompleteOptions)
   | ({ readonly kind: "hold"; readonly reason: string; readonly result?: unknown } & IterationOptions);
+
+/** What a completed job leaves behind, beside its result. */
+export interface CompleteOptions extends IterationOptions {
+  /** Up to 100 files, whose names and URLs have at most 256 KiB together. */
+  artifacts?: readonly Artifact[];
+  /** For a step of a chain: true skips the remaining steps. Default false. */
+  exitChain?: boolean;
+}
 
 /** Made by `outcome` and `agent`. A handler returns it or throws it, from any depth. */
 export class Outcome extends Error {
@@ -22,6 +32,9 @@ export class Outcome extends Error {
 
 /** How a job goes on after this attempt. */
 export const outcome = {
+  /** The job is completed, as if the handler had returned `result`. Use it to add artifacts, or to leave a chain. */
+  complete: (result?: unknown, options: CompleteOptions = {}): Outcome =>
+    new Outcome({ kind: "done", result, ...options }),
   /** The attempt fails, with `cause` as its error. The next one starts after `afterMs`, up to 366 days; default: the job's back-off. */
   retry: (options: { afterMs?: number; cause?: unknown } = {}): Outcome =>
     new Outcome({ kind: "retry", ...options, afterMs: options.afterMs && checkedDelayMs("afterMs", options.afterMs) }),
@@ -45,8 +58,7 @@ export const agent = {
     new Outcome({ kind: "continue", ...options }),
   hold: (reason: string, options: IterationOptions & { result?: unknown } = {}): Outcome =>
     new Outcome({ kind: "hold", reason, ...options }),
-  done: (result?: unknown, options: IterationOptions = {}): Outcome =>
-    new Outcome({ kind: "done", result, ...options }),
+  done: outcome.complete,
 } as const;
 
 /** What the server is told about an attempt. `by`: the outcome that the handler chose; undefined: it simply returned or threw. */
@@ -67,7 +79,7 @@ interface ReleaseOptions {
 
 /** What a handler's value means. `isAgent`: for other jobs `done` is not said, it is no word for them. */
 export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
-  if (!(returned instanceof Outcome)) return acknowledgement(() => ackWords(returned));
+  if (!(returned instanceof Outcome)) return acknowledgement(() => ({ resultJson: storedJson(returned, "result") }));
   const { ending: by } = returned;
   switch (by.kind) {
     case "retry":
@@ -84,11 +96,15 @@ export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
       return { call: "release", by, how: { checkpoint: by.checkpoint } };
     default: {
       const words = () => ({
-        ...ackWords(by.result),
+        resultJson: storedJson(by.result, "result"),
         checkpointJson: storedJson(by.checkpoint, "checkpoint"),
         agentStatus: by.kind === "done" && !isAgent ? "" : by.kind,
         holdReason: by.kind === "hold" ? String(by.reason) : "",
         usage: usageWords(by.usage),
+        ...(by.kind === "done" && {
+          stepStatus: by.exitChain ? "exit" : "",
+          artifacts: by.artifacts?.map(({ name, url }) => ({ name: String(name ?? ""), url: String(url ?? "") })),
+        }),
       });
       return acknowledgement(words, by);
     }
@@ -119,14 +135,4 @@ function storedJson(value: unknown, what: string): string {
 
 function retryAfter({ afterMs }: { afterMs?: number }): FailOptions {
   return afterMs === undefined ? {} : { retryAfterMs: afterMs };
-}
-
-function ackWords(result: unknown): AckWords {
-  return {
-    resultJson: storedJson(result, "result"),
-    checkpointJson: "",
-    agentStatus: "",
-    holdReason: "",
-    usage: undefined,
-  };
 }

@@ -48,11 +48,23 @@ test("the programs of the README compile and run on Node 20", async () => {
   await writeFile(join(folder, "first.ts"), first);
   const calls = /## Schedules.*?```ts\n(.*?)```/s.exec(readme)![1];
   await writeFile(join(folder, "calls.ts"), first.slice(0, first.indexOf("void worker.run()")) + calls);
+  const reload = /### Reload.*?```ts\n(.*?)```/s.exec(readme)![1];
+  const reloaded = `{${reload.replace("{width}-", "{width}-old-")}}\n{${reload}}`;
+  const ending = first.slice(first.indexOf("console.log")).replace("worker.stop()", "process.exit()");
+  await writeFile(join(folder, "reload.ts"), first.slice(0, first.indexOf("const worker")) + reloaded + ending);
   // Without --skipLibCheck, the compiler notices a declaration file that imports a package which is not installed.
   const types = ["--types", "node", "--typeRoots", join(root, "node_modules/@types"), "--skipDefaultLibCheck"];
   const flags = ["--module", "nodenext", "--strict", "--target", "es2022", ...types];
-  await run(process.execPath, join(root, "node_modules/typescript/bin/tsc"), ...flags, "first.ts", "calls.ts");
+  await run(
+    process.execPath,
+    join(root, "node_modules/typescript/bin/tsc"),
+    ...flags,
+    "first.ts",
+    "calls.ts",
+    "reload.ts",
+  );
   expect(await run("node", "first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
+  expect(await run("node", "reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
   expect((await run("node", "calls.js")).stdout).toContain("held");
 });
 

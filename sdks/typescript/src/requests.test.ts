@@ -1,7 +1,8 @@
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { defineJob } from "./job.js";
+import { jsonText } from "./json.js";
 import { connect } from "./node.js";
-import { enqueueRequest, jsonText, newRequestId } from "./requests.js";
+import { enqueueRequest, newRequestId } from "./requests.js";
 
 afterEach(() => void vi.unstubAllGlobals());
 

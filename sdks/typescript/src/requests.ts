@@ -1,9 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
-import { AgentConfigSchema, ChainSchema, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  AgentConfigSchema,
+  ChainSchema,
+  EnqueueOutcome,
+  type EnqueueRequest,
+  JobEndingSchema,
+  JobOptionsSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { agentConfig } from "./agent.js";
-import { CorvoError } from "./errors.js";
-import { type AnyJob, type ChainOptions, type ChainStep, type EnqueueOptions, queueOf } from "./job.js";
+import type { Enqueued } from "./client-options.js";
+import { type AnyJob, type ChainOptions, type EnqueueOptions, type FollowUp, followUpOptions, queueOf } from "./job.js";
+import { exactJson, jsonText } from "./json.js";
 import { validated } from "./schema.js";
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
@@ -18,33 +26,37 @@ export function enqueueRequest(
   const options = typeof job === "string" ? given : { ...job.options, ...given };
   if (options.delayMs !== undefined && options.scheduledAt !== undefined)
     throw new RangeError("delayMs and scheduledAt exclude each other");
+  const { ending } = options;
   const agent = agentConfig(options.agent);
   // All fields are written out, because `create` takes longer than everything else that is done for a job.
   return {
     $typeName: "corvo.v1.EnqueueRequest",
     queue: queueOf(job),
-    payloadJson: jsonText(payload, "payload"),
-    priority: options.priority ?? "",
-    uniqueKey: options.uniqueKey ?? "",
+    payloadJson: exactJson(payload, "payload"),
+    priority: text("priority", options.priority),
+    uniqueKey: text("uniqueKey", options.uniqueKey),
     uniquePeriod: whole("uniquePeriodSeconds", options.uniquePeriodSeconds),
     maxRetries: attempts(options.maxAttempts),
-    retryBackoff: options.backoff ?? defaultJobBackoff,
+    retryBackoff: text("backoff", options.backoff ?? defaultJobBackoff),
     retryBaseDelay: duration("backoffBaseMs", options.backoffBaseMs),
     retryMaxDelay:
       options.backoffMaxMs === Number.POSITIVE_INFINITY ? "0s" : duration("backoffMaxMs", options.backoffMaxMs),
     scheduledAt: options.scheduledAt ? timestampFromDate(validDate("scheduledAt", options.scheduledAt)) : undefined,
     delayMs: BigInt(checkedDelayMs("delayMs", options.delayMs ?? 0)),
     expireAfterMs: whole("expireAfterMs", options.expireAfterMs),
-    tagsJson: jsonText(options.tags, "tags"),
-    checkpointJson: jsonText(options.checkpoint, "checkpoint"),
-    parentId: options.parentId ?? "",
-    traceparent: options.traceparent ?? "",
+    tagsJson: exactJson(options.tags, "tags"),
+    checkpointJson: exactJson(options.checkpoint, "checkpoint"),
+    parentId: text("parentId", options.parentId),
+    traceparent: text("traceparent", options.traceparent),
     chain: options.chain ? create(ChainSchema, chainOf(queueOf(job), options.chain)) : undefined,
     dependsOn: [...(options.dependsOn ?? [])],
     ignoreMissingDependencies: options.ignoreMissingDependencies ?? false,
-    batchId: options.batchId ?? "",
+    batchId: text("batchId", options.batchId),
     agent: agent ? create(AgentConfigSchema, agent) : undefined,
     requestId: options.requestId ?? "",
+    idempotencyKey: text("idempotencyKey", options.idempotencyKey),
+    callbackUrl: text("callbackUrl", options.callbackUrl),
+    ending: ending && create(JobEndingSchema, { ...ending, resultJson: jsonText(ending.result, "result") }),
     expireAfter: "",
     retryBaseDelayMs: 0n,
     retryMaxDelayMs: 0n,
@@ -52,8 +64,6 @@ export function enqueueRequest(
     scheduleSlotMs: 0n,
     chainId: "",
     chainConfigJson: "",
-    idempotencyKey: "",
-    callbackUrl: "",
     validateOnly: false,
   };
 }
@@ -78,38 +88,61 @@ export async function checkedRequests(
   return requests;
 }
 
-function checked(job: AnyJob, { payloadJson }: EnqueueRequest): Promise<unknown> | undefined {
+/** Validates the payload as the worker will get it. Returns undefined if the job has no schema. */
+export function checked(job: AnyJob, { payloadJson }: EnqueueRequest): Promise<unknown> | undefined {
   return typeof job !== "string" && job.schema ? validated(job.schema, JSON.parse(payloadJson || "{}")) : undefined;
 }
 
 function chainOf(queue: string, { then, onFailure, onExit }: ChainOptions) {
-  const step = (one: ChainStep) => ({ queue: queueOf(one.job), payloadJson: jsonText(one.payload, "payload") });
   if (then.length === 0) throw new RangeError("chain: there is no step behind the first");
   return {
-    steps: [{ queue }, ...then.map(step)],
-    onFailure: onFailure && step(onFailure),
-    onExit: onExit && step(onExit),
+    steps: [{ queue }, ...then.map(followUpOf)],
+    onFailure: onFailure && followUpOf(onFailure),
+    onExit: onExit && followUpOf(onExit),
   };
 }
 
-/** JSON text of a value; undefined is the empty text. Throws when the value has no JSON. */
-export function jsonText(value: unknown, what: string): string {
-  if (value === undefined) return "";
-  const text = JSON.stringify(value) as string | undefined;
-  if (text === undefined) throw new TypeError(`${what}: a ${typeof value} has no JSON`);
-  return text;
+/** Returns the fields for the callback of a batch, after the job's schema has accepted the payload. */
+export async function callbackOf(callback: FollowUp | undefined) {
+  if (callback === undefined) return {};
+  const { queue, payloadJson, options } = followUpOf(callback);
+  await checked(callback.job, enqueueRequest(callback.job, callback.payload, {}));
+  return { callbackQueue: queue, callbackPayloadJson: payloadJson, callbackOptions: options };
 }
 
-/** Like `jsonText`, where the server takes only an object. */
-export function objectText(value: unknown, field: string): string {
-  const text = jsonText(value, field);
-  if (text === "" || text.startsWith("{")) return text;
-  throw new CorvoError(`invalid ${field}: expected an object`, {
-    code: "invalid_argument",
-    reason: "INVALID_JSON",
-    field,
-  });
+function followUpOf({ job, payload, options: own }: FollowUp) {
+  const given = Object.entries({ ...(typeof job !== "string" && job.options), ...own }).filter(
+    ([, is]) => is !== undefined,
+  );
+  const request = enqueueRequest(job, payload, Object.fromEntries(given));
+  const [unsupported] = given.find(([name]) => !(followUpOptions as readonly string[]).includes(name)) ?? [];
+  if (unsupported)
+    throw new RangeError(
+      `job "${request.queue}" has the option ${unsupported}, which a chain step or a batch callback cannot have: use a definition without it`,
+    );
+  const fields = JobOptionsSchema.fields.map(({ localName }) => [
+    localName,
+    request[localName as keyof EnqueueRequest],
+  ]);
+  const options = create(JobOptionsSchema, Object.fromEntries(fields));
+  return { queue: request.queue, payloadJson: request.payloadJson, options };
 }
+
+/** Estimates the size of a job without a chain, in UTF-16 units. */
+export function textLengthOf({ payloadJson, checkpointJson, tagsJson, callbackUrl }: EnqueueRequest): number {
+  return payloadJson.length + checkpointJson.length + tagsJson.length + callbackUrl.length;
+}
+
+export function enqueuedAs(id: string, outcome: EnqueueOutcome): Enqueued {
+  const status = enqueueStatus[outcome] ?? "pending";
+  return { id, status, duplicate: status === "duplicate" };
+}
+
+const enqueueStatus: Partial<Record<EnqueueOutcome, Enqueued["status"]>> = {
+  [EnqueueOutcome.SCHEDULED]: "scheduled",
+  [EnqueueOutcome.DUPLICATE]: "duplicate",
+  [EnqueueOutcome.ENDED]: "ended",
+};
 
 /** The prefix promises the server that the request is repeated byte for byte. */
 export function newRequestId(): string {
@@ -130,6 +163,12 @@ export function checkedDelayMs(name: string, ms: number): number {
 }
 /** 366 days. */
 const delayMsMax = 31_622_400_000;
+
+/** The fast codec would leave out a value of another type. */
+function text(name: string, value: string | undefined): string {
+  if (typeof (value ?? "") === "string") return value ?? "";
+  throw new TypeError(`${name} must be a string, not a value of type ${typeof value}`);
+}
 
 function whole(name: string, value: number | undefined): bigint {
   if (value === undefined) return 0n;

@@ -19,15 +19,38 @@ export function jitteredMs(
   return random() * Math.min(backoff.capMs, backoff.baseMs * 2 ** Math.min(attempt, 30));
 }
 
-export interface RepeatPolicy {
-  /** All tries and waits together, in ms. */
-  timeoutMs: number;
+/** Spaces out the checks for something that has not worked, such as HTTP/2 through a proxy: at once, then ever more rarely. */
+export class ProbeSchedule {
+  private failures = 0;
+  private dueMs = 0;
+
+  get isDue(): boolean {
+    return performance.now() >= this.dueMs;
+  }
+
+  failed(): void {
+    this.dueMs = performance.now() + Math.min(probeIntervalMsMax, (4 ** this.failures++ - 1) * 1000);
+  }
+
+  reset(): void {
+    this.failures = this.dueMs = 0;
+  }
+}
+const probeIntervalMsMax = 300_000;
+
+/** How a client retries its calls. */
+export interface RetryPolicy {
   tries: number;
   backoff: Backoff;
-  /** The caller's. */
-  signal: AbortSignal | undefined;
   /** Fires when the client is closed. */
   closed: AbortSignal;
+}
+
+export interface RepeatPolicy extends RetryPolicy {
+  /** All tries and waits together, in ms. */
+  timeoutMs: number;
+  /** The caller's. */
+  signal: AbortSignal | undefined;
 }
 
 /** Repeats a call that is safe to repeat: it reads, or it carries a request id or a fence. */

@@ -5,6 +5,7 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import type { Priority } from "./job.js";
 import { lazyClient } from "./lazy.js";
 import type { Caller } from "./schedules.js";
 import { priorityOf } from "./views.js";
@@ -14,7 +15,7 @@ export interface JobFilter {
   queue?: string;
   /** Any of these. */
   state?: readonly JobStateName[];
-  priority?: "critical" | "high" | "normal";
+  priority?: Priority;
   tags?: Readonly<Record<string, string>>;
   /** Text in the payload. */
   payloadContains?: string;
@@ -75,7 +76,7 @@ export interface FoundJob {
   state: JobStateName;
   /** JSON text, as it was sent. */
   payloadJson: string;
-  priority: "critical" | "high" | "normal";
+  priority: Priority;
   attempt: number;
   maxAttempts: number;
   /** JSON text; empty: none. */
@@ -103,7 +104,7 @@ export interface FoundJobs {
   /** For the next page; empty on the last one. */
   cursor: string;
   /** Log index that the answer has seen. */
-  logIndex: bigint;
+  logIndex: number;
 }
 
 /** Errors of one queue that look the same. */
@@ -122,7 +123,7 @@ export interface BulkOptions extends ChangeOptions {
   /** Of `move`. */
   moveToQueue?: string;
   /** Of `change_priority`. */
-  priority?: "critical" | "high" | "normal";
+  priority?: Priority;
   /** Refused with reason `SCOPE_CHANGED` when it is another number of jobs. */
   expectedCount?: number;
   /** In the background, however few they are. */
@@ -164,12 +165,12 @@ export class Search {
       /** Of the page before. Default: the first page. */
       cursor?: string;
       /** Log index that the answer must have seen; rejects with reason `BEHIND` after 5 s. Default: none. */
-      minIndex?: bigint;
+      minIndex?: number;
     } = {},
   ): Promise<FoundJobs> {
-    const { sort = "", order = "desc", limit = 50, cursor = "", minIndex = 0n } = options;
+    const { sort = "", order = "desc", limit = 50, cursor = "", minIndex = 0 } = options;
     const answer = await this.calls.repeat(options, (o) =>
-      this.rpc.searchJobs({ ...onTheWire(filter), sort, order, limit, cursor, minIndex }, o),
+      this.rpc.searchJobs({ ...onTheWire(filter), sort, order, limit, cursor, minIndex: BigInt(minIndex) }, o),
     );
     const { totalAtLeast, logIndex } = answer;
     return {
@@ -177,7 +178,7 @@ export class Search {
       total: Number(answer.total),
       totalAtLeast,
       cursor: answer.cursor,
-      logIndex,
+      logIndex: Number(logIndex),
     };
   }
 

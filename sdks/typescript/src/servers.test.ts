@@ -1,19 +1,21 @@
 import { once } from "node:events";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
-import { Code, ConnectError, createRouterTransport, type Transport } from "@connectrpc/connect";
+import { Code, ConnectError, createRouterTransport } from "@connectrpc/connect";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { AckOutcome, type LifecycleStreamRequest, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { serveInRealTime } from "../../../server/test/harness.js";
 import { CorvoClient } from "./client.js";
+import { frameMethod } from "./frames.js";
 import { connect, Worker } from "./index.js";
 import { type ProbeConnection, probeLeader } from "./leader-probe.js";
 import { Servers } from "./servers.js";
 import { during, Events } from "./testing/events.js";
 import { never } from "./testing/fake-server.js";
+import { leased } from "./testing/fake-worker.js";
 
-/** Three servers in memory. Any takes any call; streams are for the leader. */
+/** Three servers in memory. Any of them takes any call. */
 class FakeCluster {
   readonly down = new Set<string>();
   leader = "http://c";
@@ -23,53 +25,34 @@ class FakeCluster {
   readonly frames: LifecycleStreamRequest[] = [];
   readonly probed: string[] = [];
   jobs = 1;
-  /** Acknowledgements whose answers get lost, with the leader. */
+  /** Acknowledgements whose responses get lost, together with their server. */
   lost = 0;
 
   constructor(readonly urls = ["http://a", "http://b"]) {}
 
-  readonly open = (url: string): Transport =>
-    createRouterTransport(({ service }) =>
-      service(WorkerService, {
-        enqueue: (_, { responseHeader }) => {
-          this.reach(url, "enqueue");
-          if (url !== this.leader) responseHeader.set("Corvo-Leader", this.named ?? this.leader);
-          return { jobId: "job_1", status: "pending" };
-        },
-        streamLifecycle: (frames, { signal, requestHeader }) =>
-          this.stream(url, frames, signal, requestHeader.has("x-corvo-proxy-stream")),
-      }),
-    );
+  readonly open = (url: string) => ({
+    transport: createRouterTransport(({ rpc }) => {
+      rpc(WorkerService.method.enqueue, (_, { responseHeader }) => {
+        this.reach(url, "enqueue");
+        if (url !== this.leader) responseHeader.set("Corvo-Leader", this.named ?? this.leader);
+        return { jobId: "job_1", status: "pending" };
+      });
+      rpc(frameMethod, (frame, { signal }) => this.frame(url, frame, signal));
+    }),
+  });
 
   private reach(url: string, what: string): void {
     this.log.push(`${what} ${url.slice(7)}`);
     if (this.down.has(url)) throw new ConnectError("connection refused", Code.Unavailable);
   }
 
-  private async *stream(
-    url: string,
-    frames: AsyncIterable<LifecycleStreamRequest>,
-    signal: AbortSignal,
-    proxy: boolean,
-  ) {
-    this.reach(url, proxy ? "proxied stream" : "stream");
-    if (url !== this.leader && !proxy) {
-      yield { error: "NOT_LEADER", leaderAddr: this.named ?? `${this.leader}/` };
-      return;
-    }
-    for await (const frame of frames) {
-      if (frame.acks.length > 0) {
-        this.frames.push(frame);
-        if (this.lost-- > 0) {
-          this.down.add(this.leader);
-          this.leader = "http://b";
-          throw new ConnectError("the connection broke", Code.Unavailable);
-        }
-        yield { outcomes: frame.acks.map(() => AckOutcome.ACKED) };
-      } else if (this.jobs-- > 0)
-        yield { jobs: [{ jobId: "job_1", queue: "q", payloadJson: "1", attempt: 1, fence: 1n }] };
-      else await never(signal);
-    }
+  private frame(url: string, frame: LifecycleStreamRequest, signal: AbortSignal) {
+    this.reach(url, "frame");
+    if (frame.acks.length === 0) return this.jobs-- > 0 ? { jobs: [leased(1)] } : never(signal);
+    this.frames.push(frame);
+    if (this.lost-- > 0) this.down.add(url);
+    this.reach(url, "response");
+    return { outcomes: frame.acks.map(() => AckOutcome.ACKED) };
   }
 
   client(): CorvoClient {
@@ -142,8 +125,12 @@ test("a leader that fails its probe gets no call, and is not probed again at onc
   expect(cluster.probed).toEqual([cluster.leader]);
 });
 
-test.each(["http://c", "no URL"])("a producer with TLS ignores the leader %s", async (named) => {
-  const cluster = new FakeCluster(["https://a"]);
+test.each([
+  ["https://a", "http://c"],
+  ["HTTPS://a", "http://c"],
+  ["https://a", "no URL"],
+])("a client of %s ignores the leader %s", async (url, named) => {
+  const cluster = new FakeCluster([url]);
   cluster.named = named;
   await produce(cluster);
   expect(cluster.probed).toEqual([]);
@@ -161,14 +148,7 @@ test("a leader fails its probe if it sees another caller, as when a proxy adds t
   expect(await probeLeader(node("default"), node("acme"))).toBe(false);
 });
 
-test("a worker goes to the leader that a server names, without an error", async () => {
-  const cluster = new FakeCluster();
-  const events = await work(cluster);
-  expect(cluster.log.slice(0, 2)).toEqual(["stream a", "stream c"]);
-  expect(events.of("connection_lost")).toEqual([]);
-});
-
-test("an acknowledgement whose answer was lost with the leader is sent unchanged to the next one", async () => {
+test("an acknowledgement whose answer was lost with its server is sent unchanged to the next one", async () => {
   const cluster = new FakeCluster();
   cluster.lost = 1;
   const events = await work(cluster);
@@ -177,20 +157,6 @@ test("an acknowledgement whose answer was lost with the leader is sent unchanged
   );
   expect(cluster.frames[0].retryId).not.toBe("");
   expect(events.of("ack_refused")).toEqual([]);
-});
-
-test("a leader that only the servers can reach gets its streams through one of them", async () => {
-  const cluster = new FakeCluster(["http://a"]);
-  cluster.named = "http://inside";
-  cluster.down.add("http://inside");
-  await work(cluster);
-  expect(cluster.log).toContain("proxied stream a");
-});
-
-test.each(["https://a", "HTTPS://a"])("credentials do not go from %s to a server without TLS", async (url) => {
-  const cluster = new FakeCluster([url]);
-  await work(cluster);
-  expect(cluster.log.filter((line) => !line.endsWith("/a"))).toEqual([]);
 });
 
 test("a server that never completes its connection is left for the next", async () => {

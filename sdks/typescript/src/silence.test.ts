@@ -1,33 +1,24 @@
 // Outages in which nothing closes or refuses a connection, as when a machine freezes or is cut off.
-import { once } from "node:events";
-import { createServer } from "node:http2";
-import type { AddressInfo } from "node:net";
-import { connectNodeAdapter } from "@connectrpc/connect-node";
-import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { connect, Worker } from "./index.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { during, gate } from "./testing/events.js";
-import { type FakeServer, never } from "./testing/fake-server.js";
+import { type FakeServer, listen, never } from "./testing/fake-server.js";
 import { leased, serving } from "./testing/fake-worker.js";
 
 /** Starts a server behind a proxy. Its jobs get its name as their ID. */
 async function node(name: string, methods: FakeServer["worker"] = {}, frame?: FakeServer["frame"]) {
-  const worker: FakeServer["worker"] = {
-    enqueue: () => ({ jobId: name }),
-    getServerInfo: () => ({}),
-    heartbeat: () => ({}),
-    async *streamLifecycle(frames, { signal }) {
-      for await (const one of frames) yield await (frame?.(one, signal) ?? never(signal));
-    },
-    ...methods,
-  };
-  const server = createServer(connectNodeAdapter({ routes: (router) => router.service(WorkerService, worker) }));
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const proxy = await CuttingProxy.start({ host: "127.0.0.1", port: (server.address() as AddressInfo).port });
-  onTestFinished(() => proxy.end().then(() => void server.close()));
+  const port = await listen({
+    frame: (one, signal) => frame?.(one, signal) ?? added(name),
+    worker: { getServerInfo: () => ({}), heartbeat: () => ({}), ...methods },
+  });
+  const proxy = await CuttingProxy.start({ host: "127.0.0.1", port });
+  onTestFinished(() => proxy.end());
   return proxy;
 }
+
+const added = (id: string) => ({ enqueuedJobIds: [id], enqueueOutcomes: [EnqueueOutcome.PENDING] });
 
 function clientOf(...nodes: CuttingProxy[]) {
   // A PING would notice the silence only after 15 s.
@@ -54,13 +45,16 @@ test("a call moves from a silent node to one that serves", async () => {
 
 test("a slow call stays with a node that serves", async () => {
   const checked = gate<void>();
-  const slow = await node("a", {
-    getServerInfo() {
-      setTimeout(checked.open, 800); // the client would have left by then
-      return {};
+  const slow = await node(
+    "a",
+    {
+      getServerInfo() {
+        setTimeout(checked.open, 800); // the client would have left by then
+        return {};
+      },
     },
-    enqueue: () => checked.promise.then(() => ({ jobId: "a" })),
-  });
+    () => checked.promise.then(() => added("a")),
+  );
   expect((await clientOf(slow, await node("b")).enqueue("q", 1)).id).toBe("a");
 });
 

@@ -40,10 +40,10 @@ export class SilenceWatch {
     this.lookIn(suspectMs);
   }
 
-  /** A request that has timed out leaves the node under suspicion, so that short time limits do not hide its silence. */
-  ended(hasTimedOut = false): void {
+  /** A request whose caller has given up leaves the node under suspicion, so that short time limits do not hide its silence. */
+  ended(isUnanswered: boolean): void {
     this.waiting--;
-    if (hasTimedOut) return;
+    if (isUnanswered) return;
     this.silentSinceMs = this.waiting > 0 ? performance.now() : undefined;
     this.runningCheck?.abort();
   }
@@ -81,27 +81,4 @@ export class SilenceWatch {
     over.abort();
     return isSilent ? other : undefined;
   }
-}
-
-/** Reports the frames of a worker's stream to the watch, except those that wait for a job. Call `ended` for each response. */
-export function watchFrames<Frame>(frames: AsyncIterable<Frame>, watch: SilenceWatch | undefined) {
-  let isWaiting = false;
-  const ended = (): void => {
-    if (isWaiting) watch?.ended();
-    isWaiting = false;
-  };
-  if (watch === undefined) return { input: frames, ended };
-  const source = frames[Symbol.asyncIterator]();
-  const iterator: AsyncIterator<Frame> = {
-    async next() {
-      const next = await source.next();
-      if (next.done || isWaiting || (next.value as { waitMs?: number }).waitMs) return next;
-      isWaiting = true;
-      watch.sent();
-      return next;
-    },
-    return: source.return?.bind(source),
-    throw: source.throw?.bind(source),
-  };
-  return { input: { [Symbol.asyncIterator]: () => iterator }, ended };
 }

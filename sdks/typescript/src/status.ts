@@ -17,10 +17,10 @@ export interface ClusterStatus {
   /** Undefined: there is no leader. */
   leaderSince: Date | undefined;
   /** Rises with each election. */
-  term: bigint;
+  term: number;
   /** Last log index that is committed, and the last that this node has applied. With several shards: their sums. */
-  commitIndex: bigint;
-  appliedIndex: bigint;
+  commitIndex: number;
+  appliedIndex: number;
   /** False with `--durable=false`: the server answers before data is on disk. */
   durable: boolean;
   /** 1 or more. */
@@ -59,9 +59,9 @@ export function clusterStatus(s: GetClusterStatusResponse): ClusterStatus {
     state: s.state as ClusterStatus["state"],
     leaderId: s.leaderId,
     leaderSince: s.leaderSince && timestampDate(s.leaderSince),
-    term: s.term,
-    commitIndex: BigInt(s.commitIndex),
-    appliedIndex: BigInt(s.appliedIndex),
+    term: Number(s.term),
+    commitIndex: Number(s.commitIndex),
+    appliedIndex: Number(s.appliedIndex),
     durable: !s.raftNosync,
     shards: s.shards || 1,
     liveJobs: Number(s.liveJobs),

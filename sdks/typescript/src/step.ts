@@ -1,8 +1,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { EnqueueRequest, StepRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { usageWords } from "./agent.js";
 import type { LeaseOptions } from "./client-options.js";
-import type { AnyJob, EnqueueOptions } from "./job.js";
-import { checkedRequests, jsonText, newRequestId } from "./requests.js";
+import { jsonText } from "./json.js";
+import { checkedRequests, newRequestId } from "./requests.js";
+import type { JobToAdd } from "./work-calls.js";
 
 /** What a model call, or anything else that costs, used. */
 export interface Usage {
@@ -19,13 +21,9 @@ export interface Usage {
 }
 
 /** One step of a job: applied whole or not at all. */
-export interface StepOptions {
+export interface StepOptions<Payloads extends readonly unknown[] = readonly unknown[]> {
   /** Jobs to add, at most 10,000 and 15 MiB, without `dependsOn`; children of this one unless `parentId` says otherwise. */
-  jobs?: readonly {
-    job: AnyJob;
-    payload: unknown;
-    options?: EnqueueOptions;
-  }[];
+  jobs?: { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
   /** For the next attempt or iteration, at most 256 KiB as JSON. Default: the stored one stays. */
   checkpoint?: unknown;
   /** Since the last report. */
@@ -49,13 +47,10 @@ export interface Stepped {
   jobIds: string[];
 }
 
-const whole = (n: number | undefined): bigint => BigInt(Math.max(0, Math.round(n ?? 0)));
-
 export async function stepRequest(
   id: string,
   step: StepOptions & LeaseOptions,
 ): Promise<MessageInitShape<typeof StepRequestSchema> & { jobs: EnqueueRequest[] }> {
-  const { usage } = step;
   return {
     jobId: id,
     jobs: await checkedRequests(step.jobs ?? []),
@@ -65,16 +60,8 @@ export async function stepRequest(
     stepStatus: step.exitChain ? "exit" : "",
     agentStatus: step.agentStatus ?? "",
     holdReason: step.holdReason ?? "",
-    usage: usage && {
-      inputTokens: whole(usage.inputTokens),
-      outputTokens: whole(usage.outputTokens),
-      cacheCreationTokens: whole(usage.cacheCreationTokens),
-      cacheReadTokens: whole(usage.cacheReadTokens),
-      model: usage.model ?? "",
-      provider: usage.provider ?? "",
-      costUsd: usage.costUsd ?? 0,
-    },
-    fence: step.fence ?? 0n,
+    usage: usageWords(step.usage),
+    fence: BigInt(step.fence ?? 0),
     requestId: step.requestId ?? newRequestId(),
   };
 }

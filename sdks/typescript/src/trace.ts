@@ -6,9 +6,11 @@ const apiKey = Symbol.for("opentelemetry.js.api.1");
 const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
 let loaded: Promise<Api | undefined> | undefined;
 
-/** OpenTelemetry, where the program has set it up. It is an optional peer: a program without it pays a look at a symbol. */
+/** Whether the program has set up OpenTelemetry, which is an optional peer dependency. */
+export const isTracing = (): boolean => apiKey in globalThis;
+
 function openTelemetry(): Promise<Api | undefined> | undefined {
-  if (!(apiKey in globalThis)) return undefined;
+  if (!isTracing()) return undefined;
   loaded ??= load();
   return loaded;
 }

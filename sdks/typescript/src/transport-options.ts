@@ -8,7 +8,7 @@ export const sdkVersion = "0.4.0";
 export interface Credentials {
   /** Sent as `X-API-Key`. */
   apiKey?: string;
-  /** Sent as `Authorization: Bearer …`. A function is asked before every call. */
+  /** Sent as `Authorization: Bearer …`. A function is called before every request, so with one, single enqueues do not share requests. */
   bearerToken?: string | (() => string | Promise<string>);
   /**
    * Namespace to work in, for those who may choose; a key's own otherwise. Sent as `X-Corvo-Namespace`. One that does not exist is refused
@@ -39,7 +39,15 @@ async function headersOf({ apiKey, namespace, bearerToken }: Credentials): Promi
 export class Identity {
   private readonly waiting = new Set<(error: ConnectError) => void>();
 
-  constructor(private readonly credentials: Credentials) {}
+  /** True if a function makes the token, so that the headers may differ from call to call. */
+  readonly canChange: boolean;
+
+  constructor(
+    private readonly credentials: Credentials,
+    private readonly otherHeaders: Record<string, string> = {},
+  ) {
+    this.canChange = typeof credentials.bearerToken === "function";
+  }
 
   async headers(signal?: AbortSignal): Promise<Record<string, string>> {
     let fail!: (error: unknown) => void;
@@ -50,7 +58,7 @@ export class Identity {
         this.waiting.add(fail);
         signal?.addEventListener("abort", cancel);
         if (signal?.aborted) cancel();
-        else headersOf(this.credentials).then(resolve, reject);
+        else headersOf(this.credentials).then((own) => resolve({ ...own, ...this.otherHeaders }), reject);
       });
     } finally {
       this.waiting.delete(fail);

@@ -8,9 +8,14 @@ import type {
   SubscribeEvent,
   HeartbeatResponse as WireHeartbeat,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { AgentPosition } from "./agent.js";
+import type { AgentPosition, Artifact } from "./agent.js";
+import type { Priority } from "./job.js";
+import { parseExactly } from "./json.js";
 
-/** A leased job. JSON is parsed when it is first looked at; the texts are as they were sent, every digit of their numbers kept. */
+/**
+ * A leased job. Its JSON is parsed on first use. Reading `payload` or `checkpoint` throws a `RangeError` if JavaScript would
+ * round an integer in it. `payloadJson` and `checkpointJson` always have every digit.
+ */
 export class FetchedJob<Payload = unknown> {
   readonly id: string;
   readonly queue: string;
@@ -19,7 +24,7 @@ export class FetchedJob<Payload = unknown> {
   readonly maxAttempts: number;
   readonly leaseSeconds: number;
   /** Rises with every delivery of any job. Hand it to ack, fail and heartbeat, and to your own stores. */
-  readonly fence: bigint;
+  readonly fence: number;
   readonly payloadJson: string;
   readonly checkpointJson: string;
   readonly tagsJson: string;
@@ -41,7 +46,7 @@ export class FetchedJob<Payload = unknown> {
     this.attempt = job.attempt;
     this.maxAttempts = job.maxRetries;
     this.leaseSeconds = job.leaseDuration;
-    this.fence = job.fence;
+    this.fence = Number(job.fence);
     this.payloadJson = job.payloadJson;
     this.checkpointJson = job.checkpointJson;
     this.tagsJson = job.tagsJson;
@@ -56,11 +61,13 @@ export class FetchedJob<Payload = unknown> {
     this.#payload = { value: payload };
   }
   get payload(): Payload {
-    return (this.#payload ??= { value: parsed(this.payloadJson, {}) as Payload }).value;
+    return (this.#payload ??= { value: parseExactly(this.payloadJson || "{}", "payload") as Payload }).value;
   }
   /** What an earlier attempt stored last. Undefined: nothing. */
   get checkpoint(): unknown {
-    return (this.#checkpoint ??= { value: parsed(this.checkpointJson, undefined) }).value;
+    return (this.#checkpoint ??= {
+      value: this.checkpointJson ? parseExactly(this.checkpointJson, "checkpoint") : undefined,
+    }).value;
   }
   get tags(): Record<string, unknown> {
     return (this.#tags ??= { value: parsed(this.tagsJson, {}) as Record<string, unknown> }).value;
@@ -73,12 +80,12 @@ export class FetchedJob<Payload = unknown> {
  */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
 
-/** Everything about a job. JSON is parsed when it is looked at. */
-export class JobInfo {
+/** Everything about a job. Its JSON is parsed on each use, with `JSON.parse`. The fields like `payloadJson` have every digit. */
+export class JobInfo<Result = unknown> {
   readonly id: string;
   readonly queue: string;
   readonly state: JobState;
-  readonly priority: "critical" | "high" | "normal";
+  readonly priority: Priority;
   /** Attempts so far; counted at fetch. */
   readonly attempt: number;
   readonly maxAttempts: number;
@@ -87,6 +94,10 @@ export class JobInfo {
   /** 0: no cap. */
   readonly backoffMaxMs: number;
   readonly uniqueKey: string;
+  /** Empty if the job has none. */
+  readonly callbackUrl: string;
+  /** The files that the worker has reported with its result. */
+  readonly artifacts: readonly Artifact[];
   readonly parentId: string;
   /** Empty: it belongs to none. */
   readonly batchId: string;
@@ -98,8 +109,8 @@ export class JobInfo {
   /** The worker that holds the lease. */
   readonly workerId: string;
   readonly hostname: string;
-  /** Of the running lease. 0n: not leased. */
-  readonly fence: bigint;
+  /** Of the running lease. 0: not leased. */
+  readonly fence: number;
   readonly holdReason: string;
   /** Where an agent job is. Undefined: it is none. */
   readonly agent: AgentPosition | undefined;
@@ -141,6 +152,8 @@ export class JobInfo {
     this.backoffBaseMs = Number(job.retryBaseDelayMs);
     this.backoffMaxMs = Number(job.retryMaxDelayMs);
     this.uniqueKey = job.uniqueKey;
+    this.callbackUrl = job.callbackUrl;
+    this.artifacts = job.artifacts.map(({ name, url }) => ({ name, url }));
     this.parentId = job.parentId;
     this.batchId = job.batchId;
     this.chainId = job.chainId;
@@ -148,7 +161,7 @@ export class JobInfo {
     this.waitingFor = job.waitingFor.map(({ jobId, state, reason }) => ({ jobId, state, reason }));
     this.workerId = job.workerId;
     this.hostname = job.hostname;
-    this.fence = job.fence;
+    this.fence = Number(job.fence);
     this.holdReason = job.holdReason;
     this.agent = position(job.agent);
     this.revisionNote = job.revisionNote;
@@ -181,8 +194,8 @@ export class JobInfo {
     return parsed(this.payloadJson, {});
   }
   /** What the worker returned. Undefined: not completed, or nothing was returned over REST. */
-  get result(): unknown {
-    return parsed(this.resultJson, undefined);
+  get result(): Result | undefined {
+    return parsed(this.resultJson, undefined) as Result | undefined;
   }
   get progress(): unknown {
     return parsed(this.progressJson, undefined);
@@ -192,6 +205,12 @@ export class JobInfo {
   }
   get tags(): Record<string, unknown> {
     return parsed(this.tagsJson, {}) as Record<string, unknown>;
+  }
+
+  /** Adds the parsed values, which `JSON.stringify` would leave out. */
+  toJSON(): object {
+    const { payload, result, progress, checkpoint, tags } = this;
+    return { ...this, payload, result, progress, checkpoint, tags };
   }
 }
 
@@ -328,7 +347,7 @@ export function workerInfo(w: WireWorker): WorkerInfo {
 /** Something that happened to a job. */
 export interface JobEvent {
   /** Rises by one per event. Where a filter was given numbers are left out. Resume after it. */
-  seq: bigint;
+  seq: number;
   /**
    * Of a job: `enqueued`, `started`, `completed`, `failed`, `retrying`, `dead`, `retried`, `cancelled`, `held`, `approved`, `rejected`,
    * `progress`, `continued`, `moved`, `deleted`, `promoted`, `reclaimed`, `expired`, `released` … Of a queue: `queue_paused`, `queue_resumed` …
@@ -342,7 +361,7 @@ export interface JobEvent {
   /** More about it, for example the progress. Undefined: nothing. */
   data: unknown;
   /** Log index of its cause. */
-  index: bigint;
+  index: number;
   /** Who asked for it; empty: no known caller, or a timer did. */
   actor: string;
   /** Why, in words: the error of `failed`. */
@@ -355,7 +374,7 @@ export interface JobEvent {
 export function jobEvent(e: SubscribeEvent): JobEvent {
   const { seq, type, jobId, queue, index, actor, reason, attempt, workerId } = e;
   return {
-    ...{ seq, type, jobId, queue, index, actor, reason, attempt, workerId },
+    ...{ seq: Number(seq), type, jobId, queue, index: Number(index), actor, reason, attempt, workerId },
     at: new Date(Number(e.atNs / 1_000_000n)),
     data: parsed(e.dataJson, undefined),
   };
@@ -370,6 +389,6 @@ function date(time: Timestamp | undefined): Date | undefined {
 }
 
 /** The name of the server's number. */
-export function priorityOf(priority: number): "critical" | "high" | "normal" {
-  return priority === 0 ? "critical" : priority === 1 ? "high" : "normal";
+export function priorityOf(priority: number): Priority {
+  return (["critical", "high", "normal"][priority] ?? String(priority)) as Priority;
 }

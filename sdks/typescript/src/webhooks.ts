@@ -49,7 +49,7 @@ export interface WebhookInfo {
 export interface WebhookDeliveryInfo {
   /** The same for all attempts, and in the header `X-Corvo-Event-ID`. */
   eventId: string;
-  seq: bigint;
+  seq: number;
   type: string;
   jobId: string;
   queue: string;
@@ -146,7 +146,7 @@ function webhookInfo(w: Webhook): WebhookInfo {
 function deliveryInfo(d: WebhookDelivery): WebhookDeliveryInfo {
   const { eventId, seq, type, jobId, queue, attempts, lastStatusCode, lastError } = d;
   return {
-    ...{ eventId, seq, type, jobId, queue, attempts, lastStatusCode, lastError },
+    ...{ eventId, seq: Number(seq), type, jobId, queue, attempts, lastStatusCode, lastError },
     at: d.at && timestampDate(d.at),
     state: d.state as "pending" | "dead",
     deadAt: d.deadAt && timestampDate(d.deadAt),

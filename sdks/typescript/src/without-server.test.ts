@@ -26,7 +26,11 @@ test("work: outcomes and errors", async () => {
     if (how === "snooze") return outcome.snooze({ delayMs: 5, checkpoint: { at: 1 } });
     throw how;
   });
-  expect(await work(worker, "ends", "snooze")).toMatchObject({ outcome: "snooze", checkpoints: [{ at: 1 }] });
+  expect(await work(worker, "ends", "snooze")).toMatchObject({
+    outcome: "snooze",
+    delayMs: 5,
+    checkpoints: [{ at: 1 }],
+  });
   expect(await work(worker, "ends", "known")).toMatchObject({ outcome: "discard" });
   expect(await work(worker, "ends", "unknown")).toMatchObject({ outcome: "fail", error: "unknown" });
   expect(await work(worker, "nobody", 1)).toMatchObject({
@@ -70,7 +74,8 @@ test("recorder: has the options as they were given, and no others", async () => 
     ...{ traceparent: "00-1-2-01", priority: "high", uniqueKey: "key", uniquePeriodSeconds: 1, maxAttempts: 2 },
     ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },
     ...{ tags: { a: 7 }, checkpoint: [8], parentId: "parent", dependsOn: ["other"], batchId: "batch" },
-    ignoreMissingDependencies: true,
+    ...{ ignoreMissingDependencies: true, idempotencyKey: "once", callbackUrl: "https://app.example" },
+    ending: { state: "dead", error: "no" },
     agent: { maxIterations: 9, maxCostUsd: 0.5, iterationTimeoutMs: 10 },
     chain: { then, onFailure: { job: "failed" }, onExit: { job: "ended" } },
   };

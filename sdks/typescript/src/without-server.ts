@@ -7,12 +7,14 @@ import {
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Added, addedBy } from "./added.js";
+import type { Artifact } from "./agent.js";
 import { attempt } from "./attempt.js";
 import { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
+import { jsonText } from "./json.js";
 import type { Verdict } from "./outcome.js";
-import { enqueueRequest, jsonText } from "./requests.js";
+import { enqueueRequest } from "./requests.js";
 import type { Usage } from "./step.js";
 import { FetchedJob } from "./views.js";
 import type { Worker } from "./worker.js";
@@ -27,6 +29,9 @@ export interface Worked<Result = unknown> {
   result: Result | undefined;
   /** What failed the attempt. Undefined: nothing. */
   error: unknown;
+  /** The delay of a snooze, or of a retry that has its own, in ms. */
+  delayMs: number | undefined;
+  artifacts: Artifact[];
   /** What was stored, oldest first, also by the outcome. */
   checkpoints: unknown[];
   progress: unknown[];
@@ -132,14 +137,19 @@ export async function work<Payload, Result>(
   const { checkpoints, progress, usage, added, stepped } = said;
   const worked = (outcome: Worked["outcome"], resultJson: string, error?: unknown): Worked<Result> => {
     const result = resultJson === "" ? undefined : JSON.parse(resultJson);
-    return { outcome, result, error, checkpoints, progress, usage, added };
+    return { outcome, result, error, delayMs: undefined, artifacts: [], checkpoints, progress, usage, added };
   };
   // After a step that ended the attempt, a worker ignores what the handler returns or throws.
   if (stepped) return worked(stepped.outcome, stepped.resultJson);
-  if (verdict.call === "ack") said.note(verdict.words.checkpointJson, verdict.words.usage);
-  if (verdict.call === "release") said.note(jsonText(verdict.how.checkpoint, "checkpoint"), undefined);
-  const resultJson = verdict.call === "ack" ? verdict.words.resultJson : "";
-  return worked(wordFor(verdict), resultJson, verdict.call === "fail" ? verdict.thrown : undefined);
+  const outcome = wordFor(verdict);
+  if (verdict.call === "fail") return { ...worked(outcome, "", verdict.thrown), delayMs: verdict.how.retryAfterMs };
+  if (verdict.call === "release") {
+    said.note(jsonText(verdict.how.checkpoint, "checkpoint"), undefined);
+    return { ...worked(outcome, ""), delayMs: verdict.how.delayMs };
+  }
+  const { resultJson, artifacts = [] } = verdict.words;
+  said.note(verdict.words.checkpointJson ?? "", verdict.words.usage);
+  return { ...worked(outcome, resultJson), artifacts };
 }
 
 function agentAt({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig, iteration: number) {

@@ -1,30 +1,47 @@
 import { createContextValues } from "@connectrpc/connect";
-import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { usageWords } from "./agent.js";
-import type { BatchCallback } from "./batches.js";
+import type { EnqueueOutcome, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Artifact, usageWords } from "./agent.js";
 import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
 import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
-import { checkedQueue, type EnqueueOptions, type JobDefinition } from "./job.js";
+import { checkedQueue, type EnqueueOptions, type FollowUp, type JobDefinition } from "./job.js";
+import { jsonText, objectText } from "./json.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
-import { checkedDelayMs, checkedRequest, checkedRequests, jsonText, newRequestId, objectText } from "./requests.js";
+import {
+  callbackOf,
+  checked,
+  checkedDelayMs,
+  checkedRequests,
+  enqueuedAs,
+  enqueueRequest,
+  newRequestId,
+  textLengthOf,
+} from "./requests.js";
 import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
-import { activeTraceparent } from "./trace.js";
+import { activeTraceparent, isTracing } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
 import { FetchedJob, type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
 
 /** What producers and workers say: jobs are added, leased, kept and ended. */
 export class WorkCalls extends Connection {
-  /** Adds a job. Resolves when it is on disk. */
-  async enqueue<Payload>(
-    job: JobDefinition<Payload, unknown, unknown> | string,
+  /**
+   * Adds a job, and resolves when it is on disk. On Node, concurrent calls share requests, but each has its own result, error,
+   * time limit and signal.
+   */
+  async enqueue<Payload, Result = unknown>(
+    job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
     options: EnqueueOptions & ChangeOptions = {},
-  ): Promise<Enqueued> {
-    const [request] = await traced([await checkedRequest(job, payload, options)]);
+  ): Promise<Enqueued<Result>> {
+    const request = enqueueRequest(job, payload, options);
+    const checking = checked(job, request);
+    if (checking) await checking;
+    if (isTracing()) traced([request]);
+    if (this.enqueuer && canShareFrame(request))
+      return (await this.enqueuer.add(request, this.limitMs(options.timeoutMs), options.signal)) as Enqueued<Result>;
     await this.messagesOf([request], options);
     request.requestId = options.requestId ?? newRequestId();
-    const answer = await this.repeat(options, (o) => this.rpc.worker.enqueue(request, o));
+    const answer = await this.repeat(options, (o) => this.rpc.worker.enqueue(request, o).then(this.withIds));
     return { id: answer.jobId, status: answer.status as Enqueued["status"], duplicate: answer.uniqueExisting };
   }
 
@@ -33,22 +50,22 @@ export class WorkCalls extends Connection {
    * of the error has the jobs of those before it, and the same call with the same `requestId` adds the rest.
    */
   async enqueueMany<Payload>(jobs: readonly JobToAdd<Payload>[], options: ChangeOptions = {}): Promise<Enqueued[]> {
-    const messages = await this.messagesOf(await traced(await checkedRequests(jobs)), options);
+    const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
     return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
   }
 
   /** Adds jobs as a batch, which is sealed then: `callback` is added when all that were created have ended. Long lists as in `enqueueMany`. */
   async enqueueBatch<Payload>(
     jobs: readonly JobToAdd<Payload>[],
-    callback?: BatchCallback,
+    callback?: FollowUp,
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
-    const messages = await this.messagesOf(await traced(await checkedRequests(jobs)), options);
-    const batch = { callbackQueue: callback?.queue ?? "", callbackPayloadJson: jsonText(callback?.payload, "payload") };
+    const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
+    const batch = await callbackOf(callback);
     const requestId = options.requestId ?? newRequestId();
     if (messages.length === 1) {
       const answer = await this.repeat(options, (o) =>
-        this.rpc.worker.enqueueBatch({ jobs: messages[0], batch, requestId }, o),
+        this.rpc.worker.enqueueBatch({ jobs: messages[0], batch, requestId }, o).then(this.withIds),
       );
       return { batchId: answer.batchId, jobs: enqueuedOf(answer) };
     }
@@ -62,6 +79,14 @@ export class WorkCalls extends Connection {
       await this.repeat(options, (o) => this.rpc.batches.sealBatch({ batchId, requestId: part(requestId, "seal") }, o));
     return { batchId, jobs: added };
   }
+
+  /** An empty body is a valid message, so a response that a proxy has cut off could pass for a success. */
+  private readonly withIds = <Response extends { jobId: string } | { jobIds: string[] }>(
+    response: Response,
+  ): Response => {
+    if (("jobId" in response ? response.jobId : response.jobIds).length > 0 || this.options.isDryRun) return response;
+    throw new CorvoError("the response is empty", { code: "unavailable", reason: "UNAVAILABLE" });
+  };
 
   private messagesOf(jobs: readonly EnqueueRequest[], options: CallOptions): Promise<EnqueueRequest[][]> {
     return jobMessages(jobs, async () =>
@@ -80,7 +105,9 @@ export class WorkCalls extends Connection {
       try {
         added.push(
           ...enqueuedOf(
-            await this.repeat(options, (o) => this.rpc.worker.enqueueBatch({ jobs, requestId: requestIds[i] }, o)),
+            await this.repeat(options, (o) =>
+              this.rpc.worker.enqueueBatch({ jobs, requestId: requestIds[i] }, o).then(this.withIds),
+            ),
           ),
         );
       } catch (error) {
@@ -135,16 +162,19 @@ export class WorkCalls extends Connection {
       agentStatus?: "continue" | "hold" | "done";
       holdReason?: string;
       usage?: Usage;
+      /** Up to 100 files that belong to the result. */
+      artifacts?: readonly Artifact[];
     } = {},
   ): Promise<{ state: "completed" | "pending" | "held"; holdReason: string }> {
     const request = {
       agentStatus: options.agentStatus ?? "",
       holdReason: options.holdReason ?? "",
       usage: usageWords(options.usage),
+      artifacts: [...(options.artifacts ?? [])],
       jobId: id,
       resultJson: jsonText(options.result, "result"),
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
-      fence: options.fence ?? 0n,
+      fence: BigInt(options.fence ?? 0),
       stepStatus: options.exitChain ? "exit" : "",
       requestId: options.requestId ?? newRequestId(),
     };
@@ -168,7 +198,7 @@ export class WorkCalls extends Connection {
       retryAfterMs:
         options.retryAfterMs === undefined ? undefined : BigInt(checkedDelayMs("retryAfterMs", options.retryAfterMs)),
       final: options.final ?? false,
-      fence: options.fence ?? 0n,
+      fence: BigInt(options.fence ?? 0),
       requestId: options.requestId ?? newRequestId(),
     };
     const answer = await this.repeat(options, (o) => this.rpc.worker.fail(request, o));
@@ -179,7 +209,10 @@ export class WorkCalls extends Connection {
    * One step of a leased job, whole or not at all: it is completed (or kept, or an agent's goes on) with its result and checkpoint, what it
    * used is charged, and any number of jobs are added as its children.
    */
-  async step(id: string, step: StepOptions & LeaseOptions = {}): Promise<Stepped> {
+  async step<Payloads extends readonly unknown[]>(
+    id: string,
+    step: StepOptions<Payloads> & LeaseOptions = {},
+  ): Promise<Stepped> {
     const request = await stepRequest(id, step);
     if ((await this.messagesOf(request.jobs, step)).length > 1) {
       throw new CorvoError("the jobs of a step must fit in one message: 10,000 jobs, 15 MiB", {
@@ -192,21 +225,17 @@ export class WorkCalls extends Connection {
     return { state: answer.state as Stepped["state"], jobIds: answer.jobIds };
   }
 
-  /**
-   * Gives a leased job back: the next in turn of its priority, or after `delayMs` (up to 366 days), and the attempt does not count. `cancel`:
-   * ends it instead, because it is no longer needed. `reason`: for people, at most 4 KiB.
-   */
-  async release(
-    id: string,
-    options: LeaseOptions & { checkpoint?: unknown; delayMs?: number; cancel?: boolean; reason?: string } = {},
-  ): Promise<void> {
+  /** Returns a leased job to its queue, where it is the first of its priority. The attempt does not count. */
+  async release(id: string, options: ReleaseOptions = {}): Promise<void> {
     const request = {
       jobId: id,
       delayMs: BigInt(checkedDelayMs("delayMs", options.delayMs ?? 0)),
       cancel: options.cancel ?? false,
       reason: options.reason ?? "",
+      countAttempt: options.countAttempt ?? false,
+      unstarted: options.unstarted ?? false,
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
-      fence: options.fence ?? 0n,
+      fence: BigInt(options.fence ?? 0),
       requestId: options.requestId ?? newRequestId(),
     };
     await this.repeat(options, (o) => this.rpc.worker.release(request, o));
@@ -232,7 +261,7 @@ export class WorkCalls extends Connection {
         {
           progressJson: objectText(progress, "progress"),
           checkpointJson: objectText(checkpoint, "checkpoint"),
-          fence: fence ?? 0n,
+          fence: BigInt(fence ?? 0),
           leaseDuration: Math.ceil(leaseSeconds ?? 0),
         },
       ] as const;
@@ -257,7 +286,7 @@ export class WorkCalls extends Connection {
     options: CallOptions & Pick<Heartbeat, "fence" | "leaseSeconds"> = {},
   ): Promise<{ over: boolean; status: "ok" | "cancel" }> {
     const leaseDuration = Math.ceil(options.leaseSeconds ?? 0);
-    const jobs = { [id]: { usage: usageWords(usage), fence: options.fence ?? 0n, leaseDuration } };
+    const jobs = { [id]: { usage: usageWords(usage), fence: BigInt(options.fence ?? 0), leaseDuration } };
     const { status, budgetExceeded } = (await this.repeat(options, (o) => this.rpc.worker.heartbeat({ jobs }, o))).jobs[
       id
     ];
@@ -265,9 +294,24 @@ export class WorkCalls extends Connection {
   }
 }
 
+export interface ReleaseOptions extends LeaseOptions {
+  /** For the next attempt, at most 256 KiB as JSON. Default: the stored checkpoint stays. */
+  checkpoint?: unknown;
+  /** How long the job waits before it can be fetched again, up to 366 days. Default 0. */
+  delayMs?: number;
+  /** True cancels the job instead, because it is no longer needed. Default false. */
+  cancel?: boolean;
+  /** Why the job was released or cancelled, at most 4 KiB. */
+  reason?: string;
+  /** True counts the attempt, and puts the job at the end of its priority. Default false. */
+  countAttempt?: boolean;
+  /** True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
+  unstarted?: boolean;
+}
+
 /** The heartbeat of one job. */
 export interface Heartbeat {
-  fence?: bigint;
+  fence?: number;
   /** How long the lease lasts from now on. Pass the job's `leaseSeconds`. Default: 60, or the lease of the fetch if that is longer. */
   leaseSeconds?: number;
   progress?: Record<string, unknown>;
@@ -286,8 +330,8 @@ export interface JobToAdd<Payload> {
 const heartbeatsPerCall = 1_000;
 
 /** Jobs without a trace context get that of the active span. */
-async function traced(jobs: EnqueueRequest[]): Promise<EnqueueRequest[]> {
-  const traceparent = await activeTraceparent();
+function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
+  const traceparent = activeTraceparent();
   if (traceparent !== "") for (const job of jobs) if (job.traceparent === "") job.traceparent = traceparent;
   return jobs;
 }
@@ -307,13 +351,16 @@ function inWholeList(error: CorvoError, before: number, enqueued: readonly Enque
 }
 
 function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueOutcome[] }): Enqueued[] {
-  return jobIds.map((id, i) => {
-    const status = enqueueStatus[outcomes[i]] ?? "pending";
-    return { id, status, duplicate: status === "duplicate" };
-  });
+  return jobIds.map((id, i) => enqueuedAs(id, outcomes[i]));
 }
 
-const enqueueStatus: Partial<Record<EnqueueOutcome, Enqueued["status"]>> = {
-  [EnqueueOutcome.SCHEDULED]: "scheduled",
-  [EnqueueOutcome.DUPLICATE]: "duplicate",
-};
+/**
+ * A caller's request ID must mean the same as in any other client's call of `Enqueue`. Dependencies count toward a limit of
+ * the whole frame. The other exceptions may be large, or have values that only the general encoder checks.
+ */
+function canShareFrame(request: EnqueueRequest): boolean {
+  const { requestId, dependsOn, chain, agent, ending } = request;
+  return (
+    requestId === "" && dependsOn.length === 0 && !chain && !agent && !ending && textLengthOf(request) <= 256 * 1024
+  );
+}

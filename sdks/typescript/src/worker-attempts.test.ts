@@ -7,20 +7,18 @@ import { during, gate } from "./testing/events.js";
 import { fakeClient, never } from "./testing/fake-server.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
-test("a frame that an overloaded server did not take goes again, whatever is wrong in it", async () => {
-  let frames = 0;
-  const { worker, events } = make(
-    serving([leased(1), leased(2)], ({ acks }) => {
-      const outcomes = acks.map(({ jobId }) => (jobId === "job_2" ? AckOutcome.REFUSED : AckOutcome.ACKED));
-      if (frames++ === 0) return { error: "ack: job_2: result_json too large", outcomes: [AckOutcome.REFUSED] };
-      return { error: "ack: job_2: result_json too large", outcomes };
-    }),
-  );
+test("each rejected result fails its attempt with its own error", async () => {
+  const { ACKED, REFUSED } = AckOutcome;
+  const response = { outcomes: [REFUSED, ACKED, REFUSED], ackErrors: [{ message: "first" }, { message: "third" }] };
+  const server = serving([leased(1), leased(2), leased(3)], () => response);
+  server.worker = { fail: () => ({ status: "retrying" }) };
+  const { worker, events } = make(server);
   worker.handle("q", () => {});
-  await during(worker, () => Promise.all([events.until("acked"), events.until("fail_refused")]));
-  expect(frames).toBe(2);
-  expect(events.of("acked")).toMatchObject([{ job: { id: "job_1" } }]);
-  expect(events.of("fail_refused")).toMatchObject([{ job: { id: "job_2" } }]);
+  await during(worker, () => Promise.all([events.until("acked"), events.until("failed", 2)]));
+  expect(events.of("failed").map(({ job, error }) => `${job.id}: ${error}`)).toEqual([
+    "job_1: the result was rejected: first",
+    "job_3: the result was rejected: third",
+  ]);
 });
 
 test("a job that comes again ends its earlier attempt, and an old heartbeat's answer does not end the new one", async () => {
@@ -51,7 +49,7 @@ test("a job that comes again ends its earlier attempt, and an old heartbeat's an
   );
   const ended: unknown[] = [];
   worker.handle("q", async (_, { fence, signal }) => {
-    if (fence === 2n) {
+    if (fence === 2) {
       again.open();
       await Promise.race([done.promise, new Promise((resolve) => signal.addEventListener("abort", resolve))]);
       return;

@@ -56,13 +56,14 @@ test("not active the first time is no success", async () => {
 });
 
 test("an overloaded server is asked again, for acknowledgements and for jobs", async () => {
+  const frameError = { code: "resource_exhausted", reason: "OVERLOADED" };
   let acks = 0;
   let fetches = 0;
   const server: FakeServer = {
     frame({ acks: items }, signal) {
-      if (items.length > 0) return acks++ === 0 ? { error: "OVERLOADED: ack: busy" } : { outcomes: [AckOutcome.ACKED] };
+      if (items.length > 0) return acks++ === 0 ? { frameError } : { outcomes: [AckOutcome.ACKED] };
       fetches++;
-      if (fetches === 1) return { error: "OVERLOADED: fetch: busy" };
+      if (fetches === 1) return { fetchError: frameError };
       return fetches === 2 ? { jobs: [leased(1)] } : never(signal);
     },
   };
@@ -89,36 +90,16 @@ test("a fetch without an answer is tried twelve times within a lease, however lo
   expect(events.of("connection_lost")[0].retryInMs).toBeLessThanOrEqual(250);
 });
 
-test("where a proxy breaks streams, calls do their work", async () => {
-  let streams = 0;
-  let fetches = 0;
-  const server: FakeServer = {
-    frame: () => {
-      streams++;
-      throw new ConnectError("HTTP 505", Code.Unknown);
-    },
-    worker: {
-      fetchBatch: (_, { signal }) => (fetches++ === 0 ? { jobs: [leased(1)] } : never(signal)),
-      ackBatch: ({ items }) => ({ acked: 1, outcomes: items.map(() => AckOutcome.ACKED) }),
-    },
-  };
-  const { worker, events } = make(server);
-  worker.handle("q", () => {});
-  await during(worker, () => events.until("acked", 1));
-  expect(streams).toBe(2); // one to fetch, one to acknowledge
-  expect(events.of("connection_lost")).toEqual([]);
-});
-
-test("an answer that arrives while stopping is taken: its jobs are done", async () => {
+test("jobs that arrive while the worker stops are released", async () => {
   const asked = gate();
   const answer = gate();
   const server: FakeServer = {
-    async frame({ acks }) {
-      if (acks.length > 0) return { outcomes: acks.map(() => AckOutcome.ACKED) };
+    async frame() {
       asked.open();
       await answer.promise;
       return { jobs: [leased(1), leased(2)] };
     },
+    worker: { release: () => ({}) },
   };
   const { worker, events } = make(server);
   worker.handle("q", () => {});
@@ -127,7 +108,7 @@ test("an answer that arrives while stopping is taken: its jobs are done", async 
   worker.stop();
   answer.open();
   await run;
-  expect(events.all.map(({ type }) => type)).toEqual(["started", "started", "acked", "acked"]);
+  expect(events.all.map(({ type }) => type)).toEqual(["released", "released"]);
 });
 
 test("leases are renewed at a third of their length, with their fences, until the job is acknowledged", async () => {
@@ -243,7 +224,7 @@ test("a failure that cannot be told is left to the lease; a listener that throws
   warned.mockRestore();
 });
 
-test("a thousand results do not make one frame of a gigabyte", async () => {
+test("large results are spread over frames that pass a proxy", async () => {
   const sizes: number[] = [];
   const server = serving(
     Array.from({ length: 40 }, (_, n) => leased(n + 1)),
@@ -255,6 +236,6 @@ test("a thousand results do not make one frame of a gigabyte", async () => {
   const { worker, events } = make(server, { concurrency: 40 });
   worker.handle("q", () => "x".repeat(250_000));
   await during(worker, () => events.until("acked", 40));
-  expect(Math.max(...sizes)).toBeLessThanOrEqual(4 * 1024 * 1024);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(256 * 1024);
   expect(sizes.reduce((a, b) => a + b)).toBe(40 * 250_002);
 });

@@ -3,7 +3,6 @@ import type { OnError } from "./attempt.js";
 import type { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { type HealthAddress, healthAddress } from "./health.js";
-import { defaultWorkerId } from "./node.js";
 import { checkedMs } from "./retry.js";
 import type { FetchedJob, WorkerOrder } from "./views.js";
 
@@ -11,8 +10,10 @@ export interface WorkerOptions {
   /** Handlers that run at a time, 1 to 10,000. Default 10. */
   concurrency?: number;
   /**
-   * Jobs fetched ahead of free hands, 0 to 10,000. Default 0: no job waits here while another worker is idle. Raise it for jobs of a few
-   * milliseconds: a fetch takes one or two itself.
+   * How many jobs to fetch beyond the free slots, 0 to 10,000. By default the worker measures its handlers, and fetches ahead
+   * only as many jobs as it can start within a few milliseconds, at most 100. If they wait longer than 250 ms, it releases them.
+   * With a fixed number they wait as long as it takes, and 0 turns it off. Jobs of a throttled queue and jobs on their last
+   * attempt are never fetched ahead.
    */
   prefetch?: number;
   /**
@@ -35,7 +36,16 @@ export interface WorkerOptions {
    * kills after 30 s.
    */
   shutdownTimeoutMs?: number;
-  /** Stop on SIGTERM and SIGINT; another one, at least 1 s later, ends the process as usual. Default true. */
+  /**
+   * How long a handler keeps its slot after its time limit has passed or its job was cancelled, in ms. After that it counts as
+   * stuck: the worker frees the slot and reports the event `stuck`. `/livez` fails while as many handlers are stuck as the
+   * worker has slots. Default 30,000.
+   */
+  stuckGraceMs?: number;
+  /**
+   * Whether SIGTERM and SIGINT stop the worker. If the program has no listener of its own and is still alive 1 s after the
+   * worker has drained, the signal then ends it. A second signal, at least 1 s after the first, ends it at once. Default true.
+   */
   signals?: boolean;
   /** How long a fetch waits on the server for a job, at most 60,000 ms. Default 20,000. */
   waitMs?: number;
@@ -63,9 +73,11 @@ export type WorkerEvent =
   | { type: "lease_lost"; job: FetchedJob }
   /** The result came too late: `NOT_ACTIVE` (cancelled, or the lease ended), `STALE_FENCE` (another worker has it), `NOT_FOUND`. */
   | { type: "ack_refused"; job: FetchedJob; outcome: string }
+  /** The handler has ignored its signal for `stuckGraceMs`. Its slot is free again, but it may still be running. */
+  | { type: "stuck"; job: FetchedJob }
   /** Still in hand when the time to stop was over. */
   | { type: "given_up"; job: FetchedJob }
-  /** The server has it back, at a shutdown or because its handler chose `outcome.release` or `outcome.snooze`. */
+  /** The server has it back, because it was fetched ahead and not started, at a shutdown, or because its handler chose `outcome.release` or `outcome.snooze`. */
   | { type: "released"; job: FetchedJob }
   /** Its handler chose `outcome.cancel`. */
   | { type: "cancelled"; job: FetchedJob }
@@ -78,7 +90,8 @@ export type WorkerEvent =
   /** Something did not reach the server; it is tried again. */
   | { type: "connection_lost"; during: "fetch" | "ack" | "heartbeat"; error: CorvoError; retryInMs: number };
 
-export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onError" | "health">> & {
+export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onError" | "health" | "prefetch">> & {
+  prefetch: number | undefined;
   onError: OnError | undefined;
   health: HealthAddress | undefined;
 };
@@ -87,19 +100,28 @@ export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onError" | "he
 export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOptions {
   return {
     concurrency: whole("concurrency", given.concurrency ?? 10, 1, 10_000),
-    prefetch: whole("prefetch", given.prefetch ?? 0, 0, 10_000),
+    prefetch: given.prefetch === undefined ? undefined : whole("prefetch", given.prefetch, 0, 10_000),
     leaseSeconds: within("leaseSeconds", given.leaseSeconds ?? 60, 3, 86_400),
     workerId: shortName("workerId", given.workerId ?? defaultWorkerId()),
     hostname: shortName("hostname", given.hostname ?? hostname()),
     version: shortName("version", given.version ?? "", 64),
     order: given.order ?? "fair",
     shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 25_000, 0),
+    stuckGraceMs: checkedMs("stuckGraceMs", given.stuckGraceMs ?? 30_000, 0),
     signals: given.signals ?? true,
     waitMs: within("waitMs", given.waitMs ?? 20_000, 1, 60_000),
     onError: given.onError,
     health: given.health === undefined ? undefined : healthAddress(given.health),
     onEvent: given.onEvent ?? warnings(),
   };
+}
+
+let workers = 0;
+
+/** Returns `host:pid`, with a number from the second worker of a process on. */
+function defaultWorkerId(): string {
+  const number = ++workers;
+  return `${hostname()}:${process.pid}${number > 1 ? `:${number}` : ""}`;
 }
 
 /** Makes warnings of what needs attention. An outage is one warning a minute. */
@@ -126,6 +148,8 @@ function warningOf(event: WorkerEvent): string | undefined {
       return `job ${event.job.id} was cancelled, or another worker has it`;
     case "ack_refused":
       return `the result of job ${event.job.id} came too late: ${event.outcome}`;
+    case "stuck":
+      return `the handler of job ${event.job.id} of "${event.job.queue}" ignores its signal; its slot was freed, but it may still be running`;
     case "given_up":
       return `job ${event.job.id} did not end before the worker stopped`;
     case "blocked":

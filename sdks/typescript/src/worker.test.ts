@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { CorvoError, connect, defineJob, type JobContext, Worker, type WorkerOptions } from "./index.js";
+import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type WorkerOptions } from "./index.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { during, Events, gate } from "./testing/events.js";
 import { TestServer } from "./testing/server.js";
@@ -35,7 +35,7 @@ test("does jobs of several kinds and stores what their handlers return", async (
     await events.until("acked", 2);
     return added.map(({ id }) => id);
   });
-  expect(noted).toEqual(["hello 1 bigint"]);
+  expect(noted).toEqual(["hello 1 number"]);
   expect((await client.jobs(ids)).map(({ state, result }) => [state, result])).toEqual([
     ["completed", { sum: 3 }],
     ["completed", {}], // nothing returned
@@ -216,7 +216,7 @@ test("fetches no more than it may: hands, then prefetch", async () => {
 
 test("several queues: each in turn, or strictly in their order", async () => {
   const orderOf = async (order: "fair" | "strict"): Promise<string> => {
-    const { worker, events } = make({ concurrency: 1, order });
+    const { worker, events } = make({ concurrency: 1, prefetch: 0, order });
     const names = ["a", "b", "c"].map((name) => `${order}.${name}`);
     for (const name of names) worker.handle(name, () => {});
     await client.enqueueMany(names.flatMap((job) => [1, 2].map((payload) => ({ job, payload }))));
@@ -243,15 +243,31 @@ test("an idle worker stops at once, and the server grants it nothing any more", 
   expect((await client.job(id)).state).toBe("pending");
 });
 
-test("stopping finishes what is in hand, prefetched jobs too", async () => {
+test("stopping finishes the running job, and releases the jobs that were fetched ahead at once", async () => {
   const { worker, events } = make({ concurrency: 1, prefetch: 4 });
-  worker.handle("finish", () => {
+  worker.handle("finish", async () => {
     worker.stop();
+    await events.until("released", 4);
   });
   await client.enqueueMany(Array.from({ length: 5 }, (_, n) => ({ job: "finish", payload: n })));
   await worker.run();
-  expect(events.of("acked")).toHaveLength(5);
-  expect(await queueNamed("finish")).toMatchObject({ completed: 5, active: 0 });
+  expect(await queueNamed("finish")).toMatchObject({ completed: 1, active: 0, pending: 4 });
+  expect(await client.fetch(["finish"], { count: 4 })).toMatchObject(Array(4).fill({ attempt: 1, releases: 0 }));
+});
+
+test("a handler can complete its job with artifacts, and all that is returned about it can be serialized", async () => {
+  const { worker, events } = make();
+  const artifacts = [{ name: "report", url: "https://files.example/1" }];
+  worker.handle("artifacts", () => outcome.complete({ pages: 2 }, { artifacts }));
+  const { id } = await client.enqueue("artifacts", 1, { priority: "7" });
+  await during(worker, () => events.until("acked"));
+  const all = [await client.job(id), await client.events({ jobIds: [id] }), await client.status(), events.all];
+  expect(JSON.parse(JSON.stringify(all))[0]).toMatchObject({
+    priority: "7",
+    payload: 1,
+    result: { pages: 2 },
+    artifacts,
+  });
 });
 
 test("what does not finish in time is told by its signal and given back, and no attempt is counted", async () => {
@@ -259,7 +275,7 @@ test("what does not finish in time is told by its signal and given back, and no 
   const reasons: unknown[] = [];
   worker.handle("hangs", (_, { signal }) => {
     signal.addEventListener("abort", () => reasons.push(signal.reason));
-    worker.stop();
+    if (events.of("started").length === 2) worker.stop();
     return new Promise(() => {});
   });
   const [first, last] = await client.enqueueMany([

@@ -1,4 +1,13 @@
-import { type CorvoClient, CorvoError, connect, type EnqueueOptions, type FetchedJob, type JobInfo } from "@corvo/sdk";
+import {
+  type CorvoClient,
+  CorvoError,
+  connect,
+  defineJob,
+  type EnqueueOptions,
+  type FetchedJob,
+  type FollowUp,
+  followUp,
+} from "@corvo/sdk";
 
 // biome-ignore lint/suspicious/noExplicitAny: arguments are JSON
 export type Args = Record<string, any>;
@@ -16,20 +25,45 @@ export function clientOf({ client = "main" }: Args): CorvoClient {
 /** Options of a job: times are dates in this SDK, and steps of chains name a job. */
 function optionsOf(options: Args = {}): EnqueueOptions & { requestId?: string } {
   const { scheduledAt, chain, ...others } = options;
-  const step = (one: Args | undefined) => one && { job: one.queue, payload: one.payload };
   return {
     ...others,
     ...(scheduledAt && { scheduledAt: new Date(scheduledAt) }),
     ...(chain && {
       // biome-ignore lint/suspicious/noThenProperty: the SDK's name for the steps of a chain; it is never awaited
-      chain: { then: chain.then.map(step), onFailure: step(chain.onFailure), onExit: step(chain.onExit) },
+      chain: { then: chain.then.map(later), onFailure: later(chain.onFailure), onExit: later(chain.onExit) },
     }),
   };
 }
 
+/** A step of a chain, or the callback of a batch. */
+function later(one: Args | undefined): FollowUp | undefined {
+  if (!one?.defined) return one && { job: one.queue as string, payload: one.payload };
+  return followUp(defineJob<unknown>(one.queue, optionsOf(one.defined)), one.payload);
+}
+
 export const newJob = ({ queue, payload, options }: Args) => ({ job: queue, payload, options: optionsOf(options) });
-const callback = (one: Args | undefined) => one && { queue: one.queue, payload: one.payload };
-const lease = ({ fence, ...others }: Args) => ({ ...others, ...(fence && { fence: BigInt(fence) }) });
+const lease = ({ fence, ...others }: Args) => ({ ...others, ...(fence && { fence: Number(fence) }) });
+
+async function enqueueAlone(client: CorvoClient, { queue, payload, options, timeoutMs, abortAfterMs }: Args) {
+  const signal = abortAfterMs === undefined ? undefined : AbortSignal.timeout(abortAfterMs);
+  try {
+    return await client.enqueue(queue, payload, { ...optionsOf(options), timeoutMs, signal });
+  } catch (thrown) {
+    const isAborted = signal?.aborted && (thrown as Error).cause === signal.reason;
+    return { error: isAborted ? { reason: "ABORTED" } : described(thrown) };
+  }
+}
+
+export function described(thrown: unknown): object {
+  if (thrown instanceof CorvoError) {
+    const { reason, code, field, retryAfterMs, outcomeUnknown, message } = thrown;
+    return { reason, code, field, retryAfterMs, outcomeUnknown, message };
+  }
+  const { message, stack } = thrown as Error;
+  if (thrown instanceof UnsupportedVerb) return { reason: "UNSUPPORTED", message };
+  if (thrown instanceof RangeError || thrown instanceof TypeError) return { reason: "INVALID_ARGUMENT", message };
+  return { reason: "CRASH", message: stack ?? String(thrown) };
+}
 
 /** Getters parse JSON when they are read, so JSON.stringify would leave them out. */
 export function delivery(job: FetchedJob) {
@@ -37,24 +71,20 @@ export function delivery(job: FetchedJob) {
   return { ...job, payload, checkpoint, tags };
 }
 
-function jobOf(job: JobInfo) {
-  const { payload, result, progress, checkpoint, tags } = job;
-  return { ...job, payload, result, progress, checkpoint, tags };
-}
-
 type Verb = (client: CorvoClient, args: Args) => unknown;
 
 const verbs: Record<string, Verb> = {
   enqueue: (c, { queue, payload, options }) => c.enqueue(queue, payload, optionsOf(options)),
+  enqueueEach: async (c, { jobs }) => ({ outcomes: await Promise.all(jobs.map((job: Args) => enqueueAlone(c, job))) }),
   validate: async (c, { queue, payload, options }) =>
     void (await c.validateOnly().enqueue(queue, payload, optionsOf(options))),
   enqueueMany: async (c, { jobs, requestId }) => ({ jobs: await c.enqueueMany(jobs.map(newJob), { requestId }) }),
-  enqueueBatch: (c, args) => c.enqueueBatch(args.jobs.map(newJob), callback(args.callback)),
+  enqueueBatch: (c, args) => c.enqueueBatch(args.jobs.map(newJob), later(args.callback)),
   call: async (c, { queue, payload, options, timeoutMs }) => ({
     value: await c.call(queue, payload, { ...optionsOf(options), timeoutMs }),
   }),
-  finished: async (c, { id }) => jobOf(await c.finished(id)),
-  job: async (c, { id }) => jobOf(await c.job(id)),
+  finished: (c, { id }) => c.finished(id),
+  job: (c, { id }) => c.job(id),
   explain: (c, { id }) => c.explain(id),
   fetch: async (c, { queues, ...options }) => ({ jobs: (await c.fetch(queues, options)).map(delivery) }),
   ack: (c, { id, ...options }) => c.ack(id, lease(options)),
@@ -87,7 +117,7 @@ const verbs: Record<string, Verb> = {
   setConcurrency: (c, { queue, max }) => c.setConcurrency(queue, max),
   setDepthLimit: (c, { queue, max }) => c.setDepthLimit(queue, max),
   setThrottle: (c, { queue, rate, windowMs }) => c.setThrottle(queue, rate && { rate, windowMs }),
-  "batches.create": async (c, args) => ({ batchId: await c.batches.create(callback(args.callback)) }),
+  "batches.create": async (c, args) => ({ batchId: await c.batches.create(later(args.callback)) }),
   "batches.seal": async (c, { batchId }) => void (await c.batches.seal(batchId)),
   "batches.get": (c, { batchId }) => c.batches.get(batchId),
   "schedules.put": (c, { name, cron, queue, payload, options, ...others }) =>

@@ -1,14 +1,18 @@
-import { CorvoError } from "@corvo/sdk";
 import { onLines } from "../../lines.js";
-import { type Args, clientVerbs, UnsupportedVerb } from "./client-verbs.js";
+import { type Args, clientVerbs, described, UnsupportedVerb } from "./client-verbs.js";
 import { workerVerbs } from "./worker-verbs.js";
 
 /** Speaks the protocol of DRIVER.md for the TypeScript SDK. */
 const say = (line: object): void => void process.stdout.write(`${JSON.stringify(line, plain)}\n`);
-const verbs: Record<string, (args: Args) => unknown> = { ...clientVerbs, ...workerVerbs(say) };
+const verbs: Record<string, (args: Args) => unknown> = {
+  ...clientVerbs,
+  ...workerVerbs(say),
+  leave: () => void process.stdin.destroy(),
+};
 
-function plain(_name: string, value: unknown): unknown {
-  if (typeof value === "bigint") return String(value);
+/** Has no rule for a bigint, so that every case also checks that what the SDK returns can be serialized. */
+function plain(name: string, value: unknown): unknown {
+  if (typeof value === "number" && ["fence", "seq", "logIndex"].includes(name)) return String(value);
   return value === "" ? undefined : value;
 }
 
@@ -21,17 +25,6 @@ async function answer(line: string): Promise<void> {
   } catch (thrown) {
     say({ id, error: described(thrown) });
   }
-}
-
-export function described(thrown: unknown): object {
-  if (thrown instanceof CorvoError) {
-    const { reason, code, field, retryAfterMs, outcomeUnknown, message } = thrown;
-    return { reason, code, field, retryAfterMs, outcomeUnknown, message };
-  }
-  const { message, stack } = thrown as Error;
-  if (thrown instanceof UnsupportedVerb) return { reason: "UNSUPPORTED", message };
-  if (thrown instanceof RangeError || thrown instanceof TypeError) return { reason: "INVALID_ARGUMENT", message };
-  return { reason: "CRASH", message: stack ?? String(thrown) };
 }
 
 onLines(process.stdin, (line) => void answer(line));

@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { agent, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
-import { type Args, clientOf, clientVerbs, delivery, newJob, UnsupportedVerb } from "./client-verbs.js";
-import { described } from "./main.js";
+import { type Args, clientOf, clientVerbs, delivery, described, newJob, UnsupportedVerb } from "./client-verbs.js";
 
 interface Run {
   context: JobContext;
@@ -26,6 +25,7 @@ function ended(wanted: Args): unknown {
   const { result, reason, ...options } = typeof wanted[kind] === "object" ? (wanted[kind] ?? {}) : ({} as Args);
   if (kind === "return") return wanted.return;
   if (kind === "throw") throw new Error(wanted.throw);
+  if (kind === "crash") throw wanted.crash;
   if (kind === "retry") return outcome.retry({ ...options, cause: options.cause && new Error(options.cause) });
   if (kind === "snooze") return outcome.snooze({ delayMs: options.delayMs, reason });
   if (kind === "discard") throw outcome.discard(options);
@@ -39,23 +39,25 @@ function ended(wanted: Args): unknown {
 
 export function workerVerbs(say: (line: object) => void): Record<string, (args: Args) => unknown> {
   /** Reports the job, and waits to be told how its handler ends. */
-  const handler = (worker: string) => async (_payload: unknown, context: JobContext) => {
-    const run = String(++started);
-    runs.delete(String(started - runsKept));
-    const wanted = new Promise<Args>((finish) => runs.set(run, { context, finish }));
-    context.signal.addEventListener("abort", () =>
-      say({ event: "cancelled", worker, run, reason: (context.signal.reason as { reason?: string }).reason }),
-    );
-    say({ event: "started", worker, run, job: delivery(context.job) });
-    return ended(await wanted);
-  };
+  const handler =
+    (worker: string, echo = false) =>
+    async (payload: unknown, context: JobContext) => {
+      const run = String(++started);
+      runs.delete(String(started - runsKept));
+      const wanted = new Promise<Args>((finish) => runs.set(run, { context, finish }));
+      context.signal.addEventListener("abort", () =>
+        say({ event: "cancelled", worker, run, reason: (context.signal.reason as { reason?: string }).reason }),
+      );
+      say({ event: "started", worker, run, job: delivery(context.job) });
+      return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
+    };
   return {
     work({ worker: name, options, handlers, ...args }) {
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, handlerTimeoutMs } of handlers) {
-        worker.handle(queue, handler(name), { handlerTimeoutMs });
+      for (const { queue, handlerTimeoutMs, echo } of handlers) {
+        worker.handle(queue, handler(name, echo), { handlerTimeoutMs });
       }
       workers.set(name, worker);
       worker.run().then(
@@ -63,6 +65,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
         (error) => say({ event: "stopped", worker: name, error: described(error) }),
       );
     },
+    handle: ({ worker, queue, echo }) => void workers.get(worker)?.handle(queue, handler(worker, echo)),
     stop: ({ worker }) => workers.get(worker)?.stop(),
     finish: (args) => runOf(args).finish(args.outcome),
     checkpoint: (args) => runOf(args).context.checkpoint(args.value),

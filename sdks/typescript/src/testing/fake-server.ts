@@ -1,35 +1,53 @@
+import { once } from "node:events";
+import { createServer } from "node:http2";
+import type { AddressInfo } from "node:net";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { createRouterTransport, type ServiceImpl } from "@connectrpc/connect";
+import { type ConnectRouter, createRouterTransport, type ServiceImpl } from "@connectrpc/connect";
+import { connectNodeAdapter } from "@connectrpc/connect-node";
 import {
   type LifecycleStreamRequest,
   type LifecycleStreamResponseSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { onTestFinished } from "vitest";
 import { CorvoClient } from "../client.js";
 import type { RetryOptions } from "../client-options.js";
+import { Enqueuer } from "../enqueuer.js";
+import { frameMethod } from "../frames.js";
+import type { RetryPolicy } from "../retry.js";
 
-type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
+export type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
 
-/** A server in memory whose every answer the test decides. Frames that are not answered wait for ever, as an idle fetch does. */
+/** A server whose every response the test decides. It has no streams, so frames reach it as unary calls. */
 export interface FakeServer {
   frame: (frame: LifecycleStreamRequest, signal: AbortSignal) => Promise<Answer> | Answer;
   worker?: Partial<ServiceImpl<typeof WorkerService>>;
 }
 
-export function fakeClient(server: FakeServer, options: RetryOptions = {}): CorvoClient {
-  const transport = createRouterTransport(({ service }) => {
-    service(WorkerService, {
-      async *streamLifecycle(frames, context) {
-        for await (const frame of frames)
-          yield { requestId: frame.requestId, ...(await server.frame(frame, context.signal)) };
-      },
-      ...server.worker,
-    });
-  });
-  return new CorvoClient({ transport, backoff: { baseMs: 1, capMs: 5 }, ...options });
+function routesOf(server: FakeServer): (router: ConnectRouter) => void {
+  return ({ rpc }) => {
+    rpc(frameMethod, (frame, { signal }) => server.frame(frame, signal));
+    for (const [name, method] of Object.entries(server.worker ?? {}))
+      rpc(WorkerService.method[name as "ack"], method as () => object);
+  };
 }
 
-/** Waits until the stream is over, as a fetch for which no job comes. */
+/** Returns a client whose server is in memory. */
+export function fakeClient(server: FakeServer, options: RetryOptions = {}): CorvoClient {
+  const routes = { transport: createRouterTransport(routesOf(server)) };
+  const node = { routes, openEnqueuer: (policy: RetryPolicy) => new Enqueuer(routes, policy) };
+  return new CorvoClient({ ...routes, node, backoff: { baseMs: 1, capMs: 5 }, ...options });
+}
+
+/** Serves it over HTTP/2 until the test has finished. Returns the port. */
+export async function listen(fake: FakeServer): Promise<number> {
+  const server = createServer(connectNodeAdapter({ routes: routesOf(fake) }));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+/** Waits until the call is over, like a fetch for which no job comes. */
 export function never(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     if (signal.aborted) reject(signal.reason);

@@ -1,0 +1,55 @@
+// JSON for payloads, results and checkpoints. JavaScript's own functions change some values without saying so, and
+// these reject such values instead.
+import { CorvoError } from "./errors.js";
+
+/** Returns the JSON of a value, or the empty text for undefined. Throws a `TypeError` if the value has no JSON. */
+export function jsonText(value: unknown, what: string): string {
+  if (value === undefined) return "";
+  const text = JSON.stringify(value) as string | undefined;
+  if (text === undefined) throw new TypeError(`${what}: a ${typeof value} has no JSON`);
+  return text;
+}
+
+/** Like `jsonText`, but also throws if JSON would turn a part of the value into `null` or `{}`, such as NaN or a Map. */
+export function exactJson(value: unknown, what: string): string {
+  const text = jsonText(value, what);
+  // A replacer makes JSON.stringify several times slower, so it runs only where a value may have been lost.
+  if (!text.includes("null") && !text.includes("{}")) return text;
+  return JSON.stringify(value, function check(this: Record<string, unknown>, key, part: unknown) {
+    const lost = describeLost(this[key], part, Array.isArray(this));
+    if (lost === undefined) return part;
+    const place = key === "" ? what : `${what} field "${key}"`;
+    throw new TypeError(`${place} is ${lost}, which JSON cannot keep: convert it to a plain value first`);
+  });
+}
+
+/** `part` is what `toJSON` has made of `original`. */
+function describeLost(original: unknown, part: unknown, isInList: boolean): string | undefined {
+  if (typeof part === "number") return Number.isFinite(part) ? undefined : String(part);
+  if (part === null) return original instanceof Date ? "an invalid Date" : undefined;
+  if (typeof part !== "object") return isInList && JSON.stringify(part) === undefined ? typeof part : undefined;
+  const kind = Object.prototype.toString.call(part).slice("[object ".length, -1);
+  return kind !== "Object" && kind !== "Array" && JSON.stringify(part) === "{}" ? `of type ${kind}` : undefined;
+}
+
+/** Like `jsonText`, where the server takes only an object. */
+export function objectText(value: unknown, field: string): string {
+  const text = jsonText(value, field);
+  if (text === "" || text.startsWith("{")) return text;
+  throw new CorvoError(`invalid ${field}: expected an object`, {
+    code: "invalid_argument",
+    reason: "INVALID_JSON",
+    field,
+  });
+}
+
+/** Parses JSON that a program in another language may have written. Throws a `RangeError` if an integer would be rounded. */
+export function parseExactly(text: string, what: string): unknown {
+  const value: unknown = JSON.parse(text);
+  if (!/\d{16}/.test(text)) return value;
+  // Without their escapes, strings are simple to skip.
+  for (const [token] of text.replace(/\\./g, "").matchAll(/"[^"]*"|[\d.eE+-]+/g))
+    if (/^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
+      throw new RangeError(`the ${what} has the integer ${token}, which JavaScript would round: send it as a string`);
+  return value;
+}
