@@ -19,10 +19,10 @@ export interface Plant {
 export const plants: Readonly<Record<string, Plant>> = {
   "new-request-id": {
     sdk: "go",
-    file: "sdks/go/client.go",
-    right: "got, err := m(ctx, connect.NewRequest(request))",
-    wrong: `if r, ok := any(request).(*corvov1.EnqueueRequest); ok { r.RequestId = newRequestID() }
-      got, err := m(ctx, connect.NewRequest(request))`,
+    file: "sdks/go/frames.go",
+    right: "response, err := c.rpc.frames.CallUnary(",
+    wrong: `f.RetryId = newRequestID()
+      response, err := c.rpc.frames.CallUnary(`,
     noticedBy: "faults: a job is added once when it is stored and its answer is lost",
     why: /fetch: \.jobs is \[.*"payload":1.*"payload":1/,
   },

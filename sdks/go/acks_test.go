@@ -9,12 +9,16 @@ import (
 )
 
 func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
-	client, queue := connectWithoutStreams(t, onlyHTTP1), queueName(t)
+	client, queue := connectToHandler(t, limitingProxy(t, 100_000), corvo.WithTransport(corvo.TransportHTTP1)), queueName(t)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))
 	})
-	wanted := map[int]corvo.JobState{1: corvo.StateCompleted, 300_000: corvo.StateDead, 2: corvo.StateCompleted}
+	wanted := map[int]corvo.JobState{
+		1: corvo.StateCompleted, 60_000: corvo.StateCompleted, 60_001: corvo.StateCompleted, 60_002: corvo.StateCompleted,
+		150_000: corvo.StateDead, // is too large for the proxy
+		300_000: corvo.StateDead, // is too large for the server
+	}
 	ids := make(map[int]string)
 	for bytes := range wanted {
 		added, err := client.Enqueue(within(t), corvo.To(queue, bytes), corvo.WithMaxAttempts(1))
@@ -27,6 +31,8 @@ func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 		must(t, err)
 		if job.State != state {
 			t.Errorf("a result of %d bytes: %s", bytes, job.State)
+		} else if bytes == 150_000 && !strings.Contains(job.Failures[0].Error, "client_max_body_size") {
+			t.Error(job.Failures)
 		}
 	}
 }

@@ -85,6 +85,9 @@ type Policy struct {
 	MinCostUSD *float64
 	// MinIteration is the iteration that ends, or an earlier one.
 	MinIteration int
+	// AnswerWithin is how soon an operator should decide about a held job, at most 30 days. The dashboard shows the time
+	// that is left, and the job stays held when it is over. Default: no such time.
+	AnswerWithin time.Duration
 	// CreatedAt is set by the server.
 	CreatedAt time.Time
 }
@@ -93,6 +96,7 @@ func policyOf(p *corvov1.ApprovalPolicy) Policy {
 	policy := Policy{
 		ID: p.Id, Name: p.Name, All: p.Mode == "all", Disabled: !p.Enabled, Queue: p.Queue, MinCostUSD: p.MinCostUsd,
 		MinIteration: int(p.MinIteration), CreatedAt: timeOf(p.CreatedAt),
+		AnswerWithin: time.Duration(p.AnswerWithinSeconds) * time.Second,
 	}
 	_ = unmarshal(p.TagsJson, &policy.Tags) // the server stores only text
 	if p.TagKey != "" {
@@ -115,7 +119,7 @@ func (a *Agents) AddPolicy(ctx context.Context, policy Policy, options ...CallOp
 	enabled := !policy.Disabled
 	request := &corvov1.SetApprovalPolicyRequest{
 		Name: policy.Name, Enabled: &enabled, Queue: policy.Queue, MinCostUsd: policy.MinCostUSD,
-		MinIteration: int32(policy.MinIteration), Mode: "any",
+		MinIteration: int32(policy.MinIteration), Mode: "any", AnswerWithinSeconds: seconds(policy.AnswerWithin),
 	}
 	if policy.All {
 		request.Mode = "all"

@@ -1,6 +1,9 @@
 package corvo
 
+// This file calls a handler, and turns what it returns into a report to the server.
+
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,38 +15,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// work is one attempt, from the start of the handler to what the server is told.
-func (w *Worker) work(ctx context.Context, d *Delivery) {
-	w.tell(WorkerEvent{Type: EventStarted, Job: d})
-	if h := w.handlers[d.Queue]; h != nil && h.timeout > 0 {
-		timer := time.AfterFunc(h.timeout, func() { w.expire(d, h) })
-		defer timer.Stop()
-	}
-	var err error
-	defer func() { // also after runtime.Goexit
-		w.mu.Lock()
-		w.running--
-		running := d.state == stateRunning && !w.closed
-		if running {
-			d.state = stateFinished
-			w.tasks.Add(1) // Run waits until the server is told
-		}
-		w.startReady()
-		w.mu.Unlock()
-		d.cancel(nil)
-		if running {
-			w.settle(d, outcomeOf(err))
-			w.tasks.Done()
-		}
-		w.bell.ring()
-	}()
-	err = errors.New("the handler ended its goroutine")
-	err = w.attempt(ctx, d)
-}
-
 // attempt calls the handler with its middleware, and maps its error to an outcome.
 func (w *Worker) attempt(ctx context.Context, d *Delivery) error {
-	h := w.handlers[d.Queue]
+	h := d.handler
 	if h == nil {
 		return fmt.Errorf("no handler for queue %q", d.Queue)
 	}
@@ -58,8 +32,10 @@ func (w *Worker) attempt(ctx context.Context, d *Delivery) error {
 
 // judged maps an error to the outcome that the program has for it: [WithOnError].
 func (w *Worker) judged(h *handler, err error) error {
-	var known *outcome
-	if err == nil || errors.As(err, &known) {
+	if err == nil {
+		return nil
+	}
+	if known := new(*outcome); errors.As(err, known) {
 		return err
 	}
 	for _, onError := range []func(error) error{h.onError, w.o.onError} {
@@ -96,77 +72,84 @@ func readable(err error) (safe error) {
 	return err
 }
 
-// expire ends an attempt that takes too long. Its slot is free when the handler returns.
-func (w *Worker) expire(d *Delivery, h *handler) {
-	w.mu.Lock()
-	running := d.state == stateRunning && !d.isAcknowledged()
-	if running {
-		d.state = stateFinished
-	}
-	w.mu.Unlock()
-	if !running {
-		return
-	}
-	reason := handlerTimeout(h.timeout)
-	d.end(reason)
-	w.task(func() { w.settle(d, outcomeOf(w.judged(h, reason))) })
-}
-
 func handlerTimeout(limit time.Duration) *Error {
 	message := fmt.Sprintf("the handler did not finish within %v", limit)
 	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message}
 }
 
-// settle tells the server how an attempt has ended.
-func (w *Worker) settle(d *Delivery, o *outcome) {
-	if d.isAcknowledged() { // by a step
-		w.forget(d)
-		w.tell(WorkerEvent{Type: EventAcked, Job: d})
-		return
+// ending is what the server has to be told about an attempt. Both fields are nil if a step has told it already.
+type ending struct {
+	ack *corvov1.AckBatchItem // for a completed job or a finished iteration
+	// outcome is a failure, a release or a cancellation.
+	outcome *outcome
+}
+
+// endingOf converts what a handler has returned. It may run the program's MarshalJSON methods.
+func endingOf(d *Delivery, err error) ending {
+	if d.isAcknowledged() {
+		return ending{}
 	}
-	if o.kind == outcomeFail && d.endedBy(Shutdown) {
-		o = &outcome{kind: outcomeRelease} // the worker's end is no failure of the job
-	}
+	o := outcomeOf(err)
 	switch o.kind {
 	case outcomeComplete, outcomeContinue, outcomeHold:
-		w.acknowledge(d, o)
-	case outcomeSnooze, outcomeCancel, outcomeRelease:
-		w.release(w.over, d, o)
-	default:
-		w.fail(d, o)
+		ack, err := ackOf(d, o)
+		if err != nil { // another attempt would repeat the handler's work and fail in the same way
+			return ending{outcome: &outcome{kind: outcomeDiscard, cause: err}}
+		}
+		return ending{ack: ack}
+	case outcomeFail:
+		if d.endedBy(Shutdown) { // the worker's shutdown is not the job's failure
+			o = &outcome{kind: outcomeRelease}
+		}
 	}
+	return ending{outcome: o}
 }
 
-func (w *Worker) acknowledge(d *Delivery, o *outcome) {
-	item, err := ackOf(d, o)
-	if err != nil { // another attempt would repeat the handler's work, and fail in the same way
-		w.fail(d, &outcome{kind: outcomeDiscard, cause: err})
+// settle starts to tell the server how an attempt has ended. The caller holds w.mu, and wakes the loop.
+func (w *Worker) settle(d *Delivery, end ending) {
+	d.state = stateFinished
+	if end.ack != nil {
+		bytes := proto.Size(end.ack)
+		w.acks = append(w.acks, pendingAck{d, end.ack, bytes})
+		w.unackedBytes += bytes
 		return
 	}
-	w.acks.add(d, item)
+	w.taskLocked(func() {
+		switch o := end.outcome; {
+		case o == nil:
+			w.forget(d)
+			w.tell(WorkerEvent{Type: EventAcked, Job: d})
+		case o.isFailure():
+			w.fail(d, o)
+		default:
+			w.release(d, o)
+		}
+	})
 }
 
-// ackOf returns what the server is told of a job that is complete, or whose iteration has ended.
-func ackOf(d *Delivery, o *outcome) (*corvov1.AckBatchItem, error) {
+// ackOf returns the acknowledgement of a completed job or a finished iteration.
+func ackOf(d *Delivery, o *outcome) (item *corvov1.AckBatchItem, err error) {
 	options := AckOptions{
 		Fence: d.Fence, Result: o.iteration.Result, Checkpoint: o.iteration.Checkpoint, Usage: o.iteration.Usage,
 		HoldReason: validText(o.reason),
 	}
-	if options.Result == nil && d.Result() != nil {
-		options.Result = d.Result()
-	}
-	if o.kind != outcomeComplete {
+	d.mu.Lock()
+	result := d.result
+	if o.kind == outcomeComplete {
+		options.Artifacts, options.ExitChain = d.artifacts, d.exitsChain
+	} else {
 		options.AgentStatus = string(o.kind)
 	}
-	var item *corvov1.AckBatchItem
-	err := caught(func() (err error) { // MarshalJSON of a checkpoint or result is the program's code
+	d.mu.Unlock()
+	err = caught(func() (err error) { // MarshalJSON of a checkpoint or result is the program's code
 		item, err = ackItem(d.ID, options)
 		return err
 	})
-	if err == nil {
-		err = errors.Join(storable("result", item.ResultJson), storable("checkpoint", item.CheckpointJson))
+	if err != nil {
+		return nil, err
 	}
-	return item, err
+	item.ResultJson = cmp.Or(item.ResultJson, result)
+	return item, errors.Join(storable("result", item.ResultJson), storable("checkpoint", item.CheckpointJson))
 }
 
 // storable checks the server's limit for a result or a checkpoint.
@@ -200,14 +183,14 @@ func (w *Worker) fail(d *Delivery, o *outcome) {
 }
 
 // release returns a job to the server, now or later, or cancels it.
-func (w *Worker) release(ctx context.Context, d *Delivery, o *outcome) {
+func (w *Worker) release(d *Delivery, o *outcome) {
 	options := ReleaseOptions{Fence: d.Fence, Delay: o.delay, Cancel: o.kind == outcomeCancel, Reason: o.reason}
-	request, err := releaseRequest(d.ID, options)
+	request, err := releaseRequest(d.ID, options, o.isUnstarted)
 	if err != nil { // the delay is out of range
 		w.fail(d, outcomeOf(err))
 		return
 	}
-	_, err = until(ctx, w.client, w.client.rpc.worker.Release, request)
+	_, err = until(w.over, w.client, w.client.rpc.worker.Release, request)
 	w.forget(d)
 	if err != nil {
 		w.tell(WorkerEvent{Type: EventReleaseRefused, Job: d, Err: err})
@@ -237,75 +220,4 @@ func until[Request, Response any](
 		return err
 	})
 	return answer, err
-}
-
-// finish lets the jobs in hand end. After the time for that, their contexts end, and soon after other workers get them.
-func (w *Worker) finish() {
-	if w.waitIdle(w.o.shutdownTimeout) {
-		return
-	}
-	w.mu.Lock()
-	waiting, running := w.ready, []*Delivery(nil)
-	w.ready = nil
-	for _, d := range waiting {
-		d.state = stateFinished
-	}
-	for _, d := range w.held {
-		if d.state == stateRunning {
-			running = append(running, d)
-		}
-	}
-	w.mu.Unlock()
-	for _, d := range running {
-		w.tell(WorkerEvent{Type: EventGivenUp, Job: d, Err: Shutdown})
-		d.end(&Error{Reason: Shutdown, Code: "aborted", Message: "the worker stops"})
-	}
-	w.releaseAll(waiting)
-	if w.waitIdle(graceTime) {
-		return
-	}
-	w.mu.Lock()
-	stubborn := []*Delivery(nil)
-	for _, d := range running {
-		if d.state == stateRunning {
-			d.state = stateLost // whatever the handler still returns does not count
-			stubborn = append(stubborn, d)
-		}
-	}
-	w.abandoned = w.running
-	w.mu.Unlock()
-	w.releaseAll(stubborn)
-	w.waitIdle(lastWordsTime)
-}
-
-func (w *Worker) releaseAll(jobs []*Delivery) {
-	for _, d := range jobs {
-		if d.isAcknowledged() {
-			w.forget(d)
-			continue
-		}
-		w.task(func() {
-			ctx, cancel := context.WithTimeout(w.over, lastWordsTime)
-			defer cancel()
-			w.release(ctx, d, &outcome{kind: outcomeRelease})
-		})
-	}
-}
-
-// waitIdle waits until all handlers have returned and the server knows the end of all jobs. It reports false if the time is
-// over.
-func (w *Worker) waitIdle(limit time.Duration) bool {
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	for {
-		w.mu.Lock()
-		idle := len(w.held) == 0 && w.running <= w.abandoned
-		w.mu.Unlock()
-		if idle {
-			return true
-		}
-		if !w.bell.waitUntil(timer.C) {
-			return false
-		}
-	}
 }

@@ -81,7 +81,9 @@ func (c *Client) Restore(ctx context.Context, archive io.Reader, clusterID strin
 
 // lasting is the context of a call that is not repeated and has no time limit of its own. It ends with the client.
 func (c *Client) lasting(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(onto(ctx, c.servers.pick()))
+	t := c.servers.pick()
+	t.kind = requestWait
+	ctx, cancel := context.WithCancelCause(onto(ctx, t))
 	stop := context.AfterFunc(c.life, func() { cancel(context.Cause(c.life)) })
 	return ctx, func() {
 		stop()

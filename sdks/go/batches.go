@@ -37,8 +37,10 @@ func batchCallback(callback Payload) (*corvov1.BatchCallback, error) {
 	if callback == nil {
 		return &corvov1.BatchCallback{}, nil
 	}
-	payload, err := jsonText("callback", callback)
-	return &corvov1.BatchCallback{CallbackQueue: callback.Queue(), CallbackPayloadJson: payload}, err
+	job, options, err := followUp("callback", callback)
+	return &corvov1.BatchCallback{
+		CallbackQueue: job.GetQueue(), CallbackPayloadJson: job.GetPayloadJson(), CallbackOptions: options,
+	}, err
 }
 
 // Create opens a batch and returns its ID. Jobs join it by [WithBatchID] until it is sealed. When it is sealed and all
@@ -49,7 +51,7 @@ func (b *Batches) Create(ctx context.Context, callback Payload, options ...CallO
 		return "", err
 	}
 	request := &corvov1.CreateBatchRequest{
-		CallbackQueue: wire.CallbackQueue, CallbackPayloadJson: wire.CallbackPayloadJson,
+		CallbackQueue: wire.CallbackQueue, CallbackPayloadJson: wire.CallbackPayloadJson, CallbackOptions: wire.CallbackOptions,
 	}
 	answer, err := call(ctx, b.c, b.c.rpc.batches.CreateBatch, request, options...)
 	return answer.GetBatchId(), err

@@ -2,6 +2,7 @@ package corvo
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -12,14 +13,21 @@ import (
 )
 
 func init() {
+	bridge.Transport = func(client any) http.RoundTripper { return client.(*Client).o.roundTripper }
+	bridge.Lenient = func(payload any) any {
+		if text, err := marshal(payload); err == nil && payload != nil {
+			return json.RawMessage(validText(string(text)))
+		}
+		return payload
+	}
 	bridge.Request = func(job any) (*corvov1.EnqueueRequest, error) { return job.(NewJob).request() }
-	bridge.Transport = func(client any) http.RoundTripper { return client.(*Client).o.transport }
 	bridge.OpenStream = func(ctx context.Context, client any, url string) *bridge.Stream {
 		c := client.(*Client)
 		t := c.servers.pick()
 		if url != "" {
 			t = target{url: strings.TrimRight(url, "/")}
 		}
+		t.kind = requestStream
 		return c.rpc.worker.StreamLifecycle(onto(ctx, t))
 	}
 	bridge.Run = func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) bridge.Attempt {
@@ -29,11 +37,14 @@ func init() {
 
 // try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
 func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Attempt {
+	w.mu.Lock()
 	h := w.handlers[job.Queue]
+	w.mu.Unlock()
 	if h == nil {
 		return bridge.Attempt{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
 	d := newDelivery(w.client, job)
+	d.handler = h
 	ctx, d.cancel = context.WithCancelCause(ctx)
 	defer d.cancel(nil)
 	if h.timeout > 0 {
@@ -53,5 +64,5 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Att
 		}
 		return bridge.Attempt{Outcome: string(o.kind), Err: err, Ack: ack}
 	}
-	return bridge.Attempt{Outcome: string(o.kind), Err: err}
+	return bridge.Attempt{Outcome: string(o.kind), Err: err, Delay: o.delay}
 }

@@ -2,6 +2,7 @@ package corvo
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -24,6 +25,15 @@ func TagBudget(key, value string) BudgetScope { return BudgetScope{"tag", key + 
 
 // String returns the scope like "queue mail".
 func (s BudgetScope) String() string { return s.kind + " " + s.target }
+
+// MarshalText returns the same as String, so that the scope of a budget shows in JSON.
+func (s BudgetScope) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText reads what MarshalText has written.
+func (s *BudgetScope) UnmarshalText(text []byte) error {
+	s.kind, s.target, _ = strings.Cut(string(text), " ")
+	return nil
+}
 
 // OnExceed is what happens to jobs above a budget.
 type OnExceed string

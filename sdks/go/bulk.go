@@ -2,6 +2,7 @@ package corvo
 
 import (
 	"context"
+	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -35,6 +36,10 @@ type BulkTarget struct {
 	MoveTo string
 	// Priority is the new priority of [BulkChangePriority].
 	Priority Priority
+	// Unchanged skips the jobs that have started, finished or changed their state since the preview. It needs Token.
+	Unchanged bool
+	// Spread distributes the action evenly over this time, at most 24h, in the background. Default: as fast as possible.
+	Spread time.Duration
 	// Background runs the action as a task, however few jobs there are.
 	Background bool
 }
@@ -56,6 +61,7 @@ func (s *Search) Bulk(
 	request := &corvov1.BulkRequest{
 		Action: string(action), JobIds: target.JobIDs, Token: target.Token, ExpectedCount: target.ExpectedCount,
 		MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
+		Unchanged: target.Unchanged, SpreadMs: milliseconds(target.Spread),
 	}
 	if len(target.JobIDs) == 0 && target.Token == "" {
 		request.Filter = target.Filter.wire()

@@ -38,6 +38,7 @@ type Client struct {
 	connector *connector
 	servers   *servers
 	waiters   *jobWaiters
+	enqueuer  *enqueuer
 	backoff   backoff
 	life      context.Context // ends when the client is closed
 	end       context.CancelCauseFunc
@@ -52,6 +53,8 @@ type readMode struct {
 
 // services are the generated clients.
 type services struct {
+	// frames sends a single frame as a unary call to the path of the stream.
+	frames     *connect.Client[frame, frameResponse]
 	worker     corvov1connect.WorkerServiceClient
 	jobs       corvov1connect.JobServiceClient
 	queues     corvov1connect.QueueServiceClient
@@ -88,23 +91,29 @@ func Connect(options ...ClientOption) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	connector, err := newConnector(o)
-	if err != nil {
+	c := &Client{o: o, servers: servers, backoff: o.backoff}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	if c.connector, err = newConnector(c.life, o); err != nil {
 		return nil, err
 	}
-	c := &Client{o: o, connector: connector, servers: servers, backoff: o.backoff, rpc: newServices(connector)}
-	c.life, c.end = context.WithCancelCause(context.Background())
-	servers.probe, servers.serves = c.probeLeader, c.serves
-	c.waiters = newJobWaiters(c)
+	c.rpc = newServices(c.connector)
+	servers.serves = c.serves
+	if o.followLeader == "true" {
+		servers.probe = c.probeLeader
+	}
+	c.waiters, c.enqueuer = newJobWaiters(c), &enqueuer{client: c}
 	c.group()
 	return c, nil
 }
 
+// anyServer is the address of all requests until the connector replaces it with that of the chosen server.
+const anyServer = "http://corvo"
+
 func newServices(client connect.HTTPClient) *services {
-	// The connector replaces the address with that of the chosen server.
-	const url = "http://corvo"
+	const url = anyServer
 	limit := connect.WithSendMaxBytes(messageBytesMax)
 	return &services{
+		frames:     connect.NewClient[frame, frameResponse](client, framesURL, limit),
 		worker:     corvov1connect.NewWorkerServiceClient(client, url, limit),
 		jobs:       corvov1connect.NewJobServiceClient(client, url, limit),
 		queues:     corvov1connect.NewQueueServiceClient(client, url, limit),
@@ -139,7 +148,6 @@ func (c *Client) group() {
 // workers before.
 func (c *Client) Close() {
 	c.end(errors.New("the client is closed"))
-	c.connector.close()
 }
 
 // ValidateOnly returns a client whose changes are dry runs: the server checks them and returns the same errors, but
@@ -205,9 +213,7 @@ func call[Request, Response any](
 		if lacksJobs(request, got.Msg) {
 			return connect.NewError(connect.CodeUnavailable, errors.New("the response is empty"))
 		}
-		if leader := got.Header().Get(leaderHeader); leader != "" {
-			c.servers.followInBackground(c.life, t, leader)
-		}
+		c.servers.followInBackground(c.life, t, got.Header().Get(leaderHeader))
 		answer = got.Msg
 		return nil
 	})
@@ -231,6 +237,13 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 		}
 		message.Set(field, protoreflect.ValueOfString(o.requestID))
 	}
+	if o.note != "" {
+		field := fields.ByName("note")
+		if field == nil || message.Has(field) {
+			return errNoNote()
+		}
+		message.Set(field, protoreflect.ValueOfString(validText(o.note)))
+	}
 	if field := fields.ByName("min_index"); field != nil && c.reads.minIndex > 0 {
 		message.Set(field, protoreflect.ValueOfUint64(c.reads.minIndex))
 	}
@@ -239,6 +252,8 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 	}
 	return nil
 }
+
+func errNoNote() *Error { return invalid("note", "is not an option of this call; remove WithNote") }
 
 // newRequestID returns 128 random bits. The prefix promises the server that the request is repeated byte for byte.
 func newRequestID() string {

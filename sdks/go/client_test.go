@@ -14,6 +14,7 @@ import (
 func TestConnectRefusesOptions(t *testing.T) {
 	for field, option := range map[string]corvo.ClientOption{
 		"url": corvo.WithURL("localhost"), "timeout": corvo.WithTimeout(0), "tries": corvo.WithTries(0),
+		"transport": corvo.WithTransport("http3"),
 	} {
 		_, err := corvo.Connect(option)
 		var refused *corvo.Error
@@ -29,7 +30,8 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	for field, options := range map[string][]corvo.EnqueueOption{
 		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(-time.Second)},
 		"unique_key": {corvo.WithUniqueKey(strings.Repeat("k", 256))}, "chain.then": {corvo.WithChain(corvo.Chain{})},
-		"checkpoint": {corvo.WithCheckpoint(func() {})},
+		"checkpoint": {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
+		"parent_id": {corvo.WithParentID("\xff")},
 	} {
 		_, err := client.Enqueue(within(t), corvo.To("q", 1), options...)
 		var refused *corvo.Error

@@ -1,12 +1,14 @@
 package corvo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/proto"
 )
 
 // Enqueued is the result of adding a job.
@@ -20,10 +22,35 @@ type Enqueued struct {
 }
 
 // Enqueue adds a job. When it returns, the job is on disk.
+//
+// Concurrent calls share requests, so it is fast to call it once for each job from many goroutines. Each call still has
+// its own result, error and time limit.
 func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...EnqueueOption) (Enqueued, error) {
-	requests, err := c.requests(ctx, []NewJob{Add(payload, options...)})
+	job := Add(payload, options...)
+	// A frame has one credential, and the server does not validate a frame without executing it.
+	mayShare := c.o.bearer == nil && !c.reads.validateOnly
+	if mayShare && !job.hasOptions() {
+		if item := job.appendPlain(nil, c.traceparent(ctx)); item != nil {
+			added, err := c.enqueuer.enqueue(ctx, item)
+			if err != nil {
+				err = cmp.Or(wrongRawJSON([]NewJob{job}), err)
+			}
+			return added, err
+		}
+	}
+	requests, err := c.requests(ctx, []NewJob{job})
 	if err != nil {
 		return Enqueued{}, err
+	}
+	// The caller's own request ID identifies a whole request, so such a job is sent alone.
+	if mayShare && requests[0].RequestId == "" {
+		item, err := proto.Marshal(requests[0])
+		if err != nil {
+			return Enqueued{}, invalid("options", "cannot be encoded: "+err.Error())
+		}
+		if len(item) <= payloadBytesDefault {
+			return c.enqueuer.enqueue(ctx, item)
+		}
 	}
 	if _, err := c.messages(ctx, requests); err != nil {
 		return Enqueued{}, err
@@ -35,7 +62,7 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 	return Enqueued{answer.JobId, answer.Status == "scheduled", answer.UniqueExisting}, nil
 }
 
-// EnqueueMany adds jobs, all or none, and returns one result per job. This is the fast way to add many.
+// EnqueueMany adds jobs, all or none, and returns one result per job.
 //
 // More than 10,000 jobs or 15 MiB take several requests, one after the other, each all or none. If one fails, Enqueued of
 // the error has the jobs of those before it.
@@ -53,7 +80,10 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if len(jobs) == 0 {
 		return nil, nil
 	}
-	requestID := requestIDOf(options)
+	requestID, err := requestIDOf(options)
+	if err != nil {
+		return nil, err
+	}
 	if added, isPlain, err := c.enqueuePlain(ctx, jobs, requestID); isPlain {
 		return added, err
 	}
@@ -85,7 +115,10 @@ func (c *Client) EnqueueBatch(
 	if err != nil {
 		return "", nil, err
 	}
-	requestID := requestIDOf(options)
+	requestID, err := requestIDOf(options)
+	if err != nil {
+		return "", nil, err
+	}
 	if len(messages) == 1 {
 		request := &corvov1.EnqueueBatchRequest{Jobs: messages[0], Batch: batch, RequestId: requestID}
 		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
@@ -187,15 +220,18 @@ func inWholeList(e *Error, added []Enqueued) *Error {
 	return e
 }
 
-func requestIDOf(options []CallOption) string {
+func requestIDOf(options []CallOption) (string, error) {
 	var o callOptions
 	for _, option := range options {
 		option.applyToCall(&o)
 	}
-	if o.requestID == "" {
-		return newRequestID()
+	if o.note != "" {
+		return "", errNoNote()
 	}
-	return o.requestID
+	if o.requestID == "" {
+		return newRequestID(), nil
+	}
+	return o.requestID, nil
 }
 
 // partID is the request ID of a part of a call: the same if the call is repeated.
@@ -221,9 +257,16 @@ func enqueuedIDs(ids []string, outcomes []corvov1.EnqueueOutcome) []Enqueued {
 	for i, id := range ids {
 		added[i].ID = id
 		if i < len(outcomes) {
-			added[i].Scheduled = outcomes[i] == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED
-			added[i].Duplicate = outcomes[i] == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE
+			added[i] = enqueued(id, outcomes[i])
 		}
 	}
 	return added
+}
+
+func enqueued(id string, outcome corvov1.EnqueueOutcome) Enqueued {
+	return Enqueued{
+		ID:        id,
+		Scheduled: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED,
+		Duplicate: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE,
+	}
 }

@@ -154,6 +154,14 @@ func (e *Error) final() bool {
 	return false
 }
 
+// rejectsContent reports whether a request was rejected for its size or for something in it. Parts of it may be accepted.
+func (e *Error) rejectsContent() bool {
+	return (e.Reason == TooLarge || e.Code == "invalid_argument") && !e.OutcomeUnknown()
+}
+
+// errNoResponse is the error of a request whose connection is still open, but which the server does not answer.
+var errNoResponse = &Error{Reason: Unavailable, Code: "unavailable", Message: "the server does not answer"}
+
 // invalid is a value that no server could accept. Nothing was sent.
 func invalid(field, message string) *Error {
 	return &Error{Reason: InvalidArgument, Code: "invalid_argument", Field: field, Message: field + " " + message}
@@ -226,16 +234,16 @@ func isDial(err error) bool {
 	return errors.As(err, &dial) && dial.Op == "dial"
 }
 
-// withServer adds the server's address to the error of a request that got no connection. For a server on this machine, it
-// also says what to do.
-func withServer(server *url.URL, err error) error {
+// withServer adds the server's address to the error of a request that got no connection. If the program has not
+// configured an address, the error also says how to get started.
+func withServer(server *url.URL, isDefault bool, err error) error {
 	if !isDial(err) {
 		return err
 	}
 	var dial *net.OpError
 	errors.As(err, &dial)
 	hint := ""
-	if address, ok := dial.Addr.(*net.TCPAddr); ok && address.IP.IsLoopback() {
+	if isDefault {
 		hint = `; start one with "corvo dev" (npm package @corvo/cli), or set CORVO_SERVER to the address of yours`
 	}
 	return fmt.Errorf("no server answers at %s: %w%s", server.Redacted(), dial, hint)
@@ -254,12 +262,8 @@ func contextError(ctx context.Context) *Error {
 	return &Error{Reason: Cancelled, Code: "canceled", Message: "the call was cancelled: " + cause.Error(), cause: cause}
 }
 
-// rootMessage leaves out the method and the URL, which say nothing about the failure.
+// rootMessage leaves out the code that Connect puts before the message of a network error.
 func rootMessage(err error) string {
-	var request *url.Error
-	if errors.As(err, &request) {
-		err = request.Err
-	}
 	var wire *connect.Error
 	if errors.As(err, &wire) {
 		return wire.Message()

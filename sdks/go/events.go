@@ -90,24 +90,33 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 	}
 }
 
+// eventSilenceMax is how long a stream of events may be silent before the client reconnects.
+const eventSilenceMax = 40 * time.Second
+
 // errLeft: the reader has enough.
 var errLeft = &Error{Reason: Cancelled, Message: "the loop was left"}
 
 // stream reads one stream until it breaks, and moves the filter behind what it has read.
 func (c *Client) stream(ctx context.Context, t target, filter *EventFilter, each func(Event) bool) error {
-	ctx, cancel := context.WithCancel(onto(ctx, t))
+	t.kind = requestWait
+	ctx, cancelWith := context.WithCancelCause(onto(ctx, t))
+	cancel := func() { cancelWith(nil) }
 	defer cancel()
 	defer context.AfterFunc(c.life, cancel)()
+	// The server sends a keep-alive every 15 s. Over HTTP/1.1, nothing else shows that it has gone silent.
+	silence := time.AfterFunc(eventSilenceMax, func() { cancelWith(errNoResponse) })
+	defer silence.Stop()
 	stream, err := c.rpc.worker.Subscribe(ctx, connect.NewRequest(&corvov1.SubscribeRequest{
 		Queues: filter.Queues, JobIds: filter.JobIDs, Types: filter.Types, LastEventId: filter.After,
 		FromNow: filter.FromNow,
 	}))
 	if err != nil {
-		return err
+		return toError(ctx, err)
 	}
 	defer stream.Close()
 	defer cancel() // before Close, which would wait for the end of the stream
-	for stream.Receive() {
+	for ; stream.Receive(); silence.Reset(eventSilenceMax) {
+		silence.Stop()                            // the reader may take its time
 		if event := stream.Msg(); event.Seq > 0 { // 0: a keep-alive
 			filter.After = event.Seq
 			if !each(eventOf(event)) {
@@ -116,7 +125,7 @@ func (c *Client) stream(ctx context.Context, t target, filter *EventFilter, each
 		}
 	}
 	if err := stream.Err(); err != nil {
-		return err
+		return toError(ctx, err)
 	}
 	return &Error{Reason: Unavailable, Code: "unavailable", Message: "the server ended the stream"}
 }

@@ -26,36 +26,63 @@ func (c *Client) OnlyEventsWake(linger time.Duration, foreign int) {
 // NeverPoll keeps Finished from reading a job by the clock while it has no stream.
 func (c *Client) NeverPoll() { c.waiters.withoutEvents = readPace{least: time.Hour} }
 
-// AwaitPendingAcks waits until n acknowledgements wait for the next frame. Call it while a frame of them is under way.
-func (w *Worker) AwaitPendingAcks(ctx context.Context, n int) {
-	defer w.acks.bell.ring()
+// WorkerState is what a test can see of a worker.
+type WorkerState struct{ Running, Waiting, PendingAcks, Polls int }
+
+// AwaitState waits until the worker's state meets a condition, and reports false if the context ends first. Only one
+// goroutine may wait, and only before the shutdown.
+func (w *Worker) AwaitState(ctx context.Context, holds func(WorkerState) bool) bool {
 	for {
-		w.acks.mu.Lock()
-		pending := len(w.acks.pending)
-		w.acks.mu.Unlock()
-		if pending >= n || !w.acks.bell.wait(ctx) {
-			return
+		w.mu.Lock()
+		state := WorkerState{w.running, len(w.ready), len(w.acks), w.polls}
+		w.mu.Unlock()
+		if holds(state) {
+			return true
+		}
+		select {
+		case <-w.drained:
+		case <-time.After(gatherTime): // the start of a handler wakes nobody
+		case <-ctx.Done():
+			return false
 		}
 	}
 }
 
-// OnNoRoom sets what the worker calls before it waits for room to fetch. Call it before Run.
-func (w *Worker) OnNoRoom(tell func()) { w.onNoRoom = tell }
+// AssumeHandlerTime replaces the worker's measurement of its handlers.
+func (w *Worker) AssumeHandlerTime(d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.prefetch.handlerTime = d
+}
+
+// WaitingEnqueues is the number of calls of Enqueue that wait for a frame.
+func (c *Client) WaitingEnqueues() (calls int) {
+	c.enqueuer.mu.Lock()
+	defer c.enqueuer.mu.Unlock()
+	for _, group := range c.enqueuer.waiting {
+		calls += len(group.calls)
+	}
+	return calls
+}
+
+// HoldEnqueues makes calls of Enqueue wait, as if the largest number of frames were in flight, until resume is called.
+func (c *Client) HoldEnqueues() (resume func()) {
+	e := c.enqueuer
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.inFlight = enqueueFramesMax
+	return func() {
+		e.mu.Lock()
+		e.inFlight = 1
+		e.mu.Unlock()
+		e.passTurn()
+	}
+}
 
 // Introduce tells the server what the next heartbeat would tell about the worker.
 func (w *Worker) Introduce(ctx context.Context) {
-	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: w.facts()})
+	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: w.facts(false)})
 }
 
 // Stopping is closed by Stop.
 func (w *Worker) Stopping() <-chan struct{} { return w.stopping.Done() }
-
-// Room is how many jobs the worker would fetch now.
-func (w *Worker) Room() int { return w.room() }
-
-// InHand is the number of jobs whose handlers run, and of those that wait for a slot.
-func (w *Worker) InHand() (running, waiting int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.running, len(w.ready)
-}

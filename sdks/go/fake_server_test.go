@@ -2,7 +2,6 @@ package corvo_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +16,7 @@ import (
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+	"google.golang.org/protobuf/proto"
 )
 
 type (
@@ -24,10 +24,24 @@ type (
 	frameAnswer = corvov1.LifecycleStreamResponse
 )
 
-// fakeServer answers frames as a test wants, for faults that a real server has seldom. nil: the frame waits for ever.
+// fakeServer answers frames as a test wants, for faults that a real server has seldom. If answer returns nil, the frame
+// waits for ever.
 type fakeServer struct {
 	corvov1connect.UnimplementedWorkerServiceHandler
 	answer func(*frame) *frameAnswer
+}
+
+func (s fakeServer) respond(ctx context.Context, f *frame) (*frameAnswer, error) {
+	if f.RequestId == 0 { // opens a stream
+		return new(frameAnswer), nil
+	}
+	answer := s.answer(f)
+	if answer == nil {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	answer.RequestId = f.RequestId
+	return answer, nil
 }
 
 func (s fakeServer) StreamLifecycle(ctx context.Context, stream *rpc.BidiStream[frame, frameAnswer]) error {
@@ -36,32 +50,62 @@ func (s fakeServer) StreamLifecycle(ctx context.Context, stream *rpc.BidiStream[
 		if err != nil {
 			return nil
 		}
-		answer := s.answer(f)
-		if answer == nil {
-			<-ctx.Done()
-			return nil
+		answer, err := s.respond(ctx, f)
+		if err == nil {
+			err = stream.Send(answer)
 		}
-		if err := stream.Send(answer); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 }
 
+// serve returns a handler for a service that embeds s. Like the real server, it also takes a frame as a unary call.
+func (s fakeServer) serve(service corvov1connect.WorkerServiceHandler) http.Handler {
+	const path = corvov1connect.WorkerServiceStreamLifecycleProcedure
+	_, others := corvov1connect.NewWorkerServiceHandler(service)
+	unary := rpc.NewUnaryHandlerSimple(path, s.respond)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == path && !isStream(r) {
+			unary.ServeHTTP(w, r)
+		} else {
+			others.ServeHTTP(w, r)
+		}
+	})
+}
+
+func isStream(r *http.Request) bool {
+	return strings.HasSuffix(r.URL.Path, "/StreamLifecycle") && r.Header.Get("Content-Type") == "application/connect+proto"
+}
+
+func (fakeServer) Release(context.Context, *rpc.Request[corvov1.ReleaseRequest]) (*rpc.Response[corvov1.ReleaseResponse], error) {
+	return rpc.NewResponse(new(corvov1.ReleaseResponse)), nil
+}
+
+func fakeHandler(answer func(*frame) *frameAnswer) http.Handler {
+	s := fakeServer{answer: answer}
+	return s.serve(s)
+}
+
 func connectToFake(t *testing.T, answer func(*frame) *frameAnswer) *corvo.Client {
 	t.Helper()
-	mux := http.NewServeMux()
-	mux.Handle(corvov1connect.NewWorkerServiceHandler(fakeServer{answer: answer}))
-	return connectToHandler(t, mux)
+	return connectToHandler(t, fakeHandler(answer))
 }
 
 func connectToHandler(t *testing.T, handler http.Handler, options ...corvo.ClientOption) *corvo.Client {
 	t.Helper()
+	return connectTo(t, listen(t, handler), options...)
+}
+
+// listen serves HTTP/1.1 and HTTP/2 without TLS until the test ends, and returns the URL.
+func listen(t *testing.T, handler http.Handler) string {
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
+	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Start()
 	t.Cleanup(server.Close)
-	return connectTo(t, server.URL, options...)
+	return server.URL
 }
 
 // leased has jobs with these fences and numbers.
@@ -117,32 +161,28 @@ func TestAJobThatComesAgainEndsItsEarlierAttempt(t *testing.T) {
 	}
 }
 
-// A server that could not take a frame has outcomes only for what is wrong in it.
-func TestAcknowledgementsOfAFrameThatWasNotTakenGoAgain(t *testing.T) {
-	var fetches, refused atomic.Int64
-	var worker *corvo.Worker
+func TestAFrameThatWasNotExecutedIsSentAgainUnchanged(t *testing.T) {
+	var fetches atomic.Int64
+	tries := make(chan *frame, 2)
 	client := connectToFake(t, func(f *frame) *frameAnswer {
 		switch {
-		case len(f.Acks) == 1 && refused.Load() == 0: // the others gather meanwhile
-			worker.AwaitPendingAcks(t.Context(), 3)
-		case len(f.Acks) > 1 && refused.Add(1) == 1:
-			return &frameAnswer{
-				Error: "ack: result_json too large", Outcomes: []corvov1.AckOutcome{corvov1.AckOutcome_ACK_OUTCOME_REFUSED},
-			}
 		case len(f.Acks) == 0 && fetches.Add(1) == 1:
-			return leased(1, 2, 3, 4)
+			return leased(1)
 		case len(f.Acks) == 0:
 			return nil
+		}
+		if tries <- f; len(tries) == 1 {
+			return &frameAnswer{FrameError: &corvov1.FrameError{Code: "resource_exhausted", Reason: "OVERLOADED"}}
 		}
 		return acked(f)
 	})
 	var events counts
-	worker = corvo.NewWorker(client, corvo.WithSignals(false), events.option())
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
-	events.reach(t, corvo.EventAcked, 4)
-	if events.get(corvo.EventAcked) != 4 || refused.Load() < 2 {
-		t.Errorf("%d frames, events %v", refused.Load(), events.of)
+	events.reach(t, corvo.EventAcked, 1)
+	if first, second := receive(t, tries), receive(t, tries); !proto.Equal(first, second) {
+		t.Errorf("%v became %v", first, second)
 	}
 }
 
@@ -163,33 +203,17 @@ func TestAWorkerWhoseClientIsClosedEnds(t *testing.T) {
 	}
 }
 
-// One result that the wire cannot hold must not hold up all acknowledgements.
-func TestAResultWithBytesThatAreNoTextIsAcknowledged(t *testing.T) {
-	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
-	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
-		return job.SetResult(json.RawMessage("\"caf\xe9\""))
-	})
-	start(t, worker)
-	var result string
-	must(t, client.Call(within(t), corvo.To(queue, 1), &result))
-	if result != "caf\uFFFD" {
-		t.Errorf("%q", result)
-	}
-}
-
 // A proxy whose routes change answers 404 for a moment. That is not the server's last word.
 func TestA404OfAProxyIsAnOutage(t *testing.T) {
 	var refused atomic.Int64
-	mux := http.NewServeMux()
-	mux.Handle(corvov1connect.NewWorkerServiceHandler(fakeServer{answer: func(f *frame) *frameAnswer {
+	mux := fakeHandler(func(f *frame) *frameAnswer {
 		if len(f.Acks) > 0 {
 			return acked(f)
 		}
 		return leased(1)
-	}}))
+	})
 	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/FetchBatch") || refused.Add(1) <= 5 {
+		if refused.Add(1) <= 10 {
 			http.NotFound(w, r)
 			return
 		}
@@ -206,37 +230,6 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 	start(t, worker)
 	select {
 	case <-done:
-	case <-within(t).Done():
-		t.Error("the worker has not come back")
-	}
-}
-
-// A unary call would not get the jobs that were granted to the frame.
-func TestStreamsThatHaveWorkedAreNotGivenUpAfterSomeCuts(t *testing.T) {
-	var streams atomic.Int64
-	next := make(chan string, 100)
-	_, follower := corvov1connect.NewWorkerServiceHandler(fakeServer{answer: func(*frame) *frameAnswer {
-		return &frameAnswer{Error: "NOT_LEADER"}
-	}})
-	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isStream := strings.HasSuffix(r.URL.Path, "/StreamLifecycle")
-		if isStream && streams.Add(1) == 1 {
-			follower.ServeHTTP(w, r)
-			return
-		}
-		if (isStream && streams.Load() == 5) || strings.HasSuffix(r.URL.Path, "/FetchBatch") {
-			next <- r.URL.Path
-		}
-		w.WriteHeader(http.StatusBadGateway)
-	}))
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
-	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
-	start(t, worker)
-	select {
-	case path := <-next:
-		if !strings.HasSuffix(path, "/StreamLifecycle") {
-			t.Error(path)
-		}
 	case <-within(t).Done():
 		t.Error("the worker has not come back")
 	}

@@ -2,105 +2,141 @@ package corvo_test
 
 import (
 	"context"
+	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/internal/servertest"
 )
 
-// connectWithoutStreams returns a client behind a proxy that passes only unary calls on, and gives streams to refuse.
-func connectWithoutStreams(t *testing.T, refuse http.HandlerFunc, options ...corvo.ClientOption) *corvo.Client {
+// sharedServer passes unary calls on to the shared server, over HTTP/1.1.
+func sharedServer(t *testing.T) http.Handler {
 	target, err := url.Parse(servertest.Shared(t).URL)
 	must(t, err)
-	proxy := &httputil.ReverseProxy{
+	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
 		// The last fetch of a worker is broken off, which is not worth a line in the log.
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 	}
-	return connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/StreamLifecycle") {
-			refuse(w, r)
+}
+
+// limitingProxy is sharedServer with a limit for the size of requests.
+func limitingProxy(t *testing.T, bytesMax int64) http.Handler {
+	server := sharedServer(t)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength <= bytesMax {
+			server.ServeHTTP(w, r)
 			return
 		}
-		proxy.ServeHTTP(w, r)
-	}), options...)
+		_, _ = io.Copy(io.Discard, r.Body)
+		http.Error(w, "too large", http.StatusRequestEntityTooLarge)
+	})
 }
 
-func onlyHTTP1(w http.ResponseWriter, _ *http.Request) {
-	w.WriteHeader(http.StatusHTTPVersionNotSupported)
-}
-
-func TestUnaryCallsReplaceStreamsThatAProxyBreaks(t *testing.T) {
-	unimplemented := func(w http.ResponseWriter, r *http.Request) {
-		_ = rpc.NewErrorWriter().Write(w, r, rpc.NewError(rpc.CodeUnimplemented, nil))
-	}
-	for name, c := range map[string]struct {
-		refuse http.HandlerFunc
-		tries  int64 // of each stream: that for fetches, and that for acknowledgements
-	}{
-		"505":           {onlyHTTP1, 1},
-		"unimplemented": {unimplemented, 1},
-		"cut":           {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 2},
+func TestCallsReplaceStreamsThatAProxyBreaks(t *testing.T) {
+	for name, refuse := range map[string]http.HandlerFunc{
+		"rejects": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusHTTPVersionNotSupported) },
+		"cuts":    func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"buffers": func(_ http.ResponseWriter, r *http.Request) {
+			if body, _ := io.ReadAll(r.Body); len(body) > 5 {
+				t.Errorf("a stream that was never answered has carried %d bytes", len(body))
+			}
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var streams atomic.Int64
-			client := connectWithoutStreams(t, func(w http.ResponseWriter, r *http.Request) {
-				if n, _ := r.Body.Read(make([]byte, 1)); n > 0 { // a probe has no frame
-					streams.Add(1)
+			server := sharedServer(t)
+			expectWork(t, connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if isStream(r) {
+					refuse(w, r)
+				} else {
+					server.ServeHTTP(w, r)
 				}
-				c.refuse(w, r)
-			})
-			expectWork(t, client)
-			if streams.Load() != 2*c.tries {
-				t.Errorf("%d streams were tried", streams.Load())
-			}
+			}), corvo.WithTries(1)))
 		})
 	}
 }
 
-// As nginx does with proxy_pass. No time limit ends the streams here.
-func TestUnaryCallsReplaceStreamsThatAProxyBuffers(t *testing.T) {
-	expectWork(t, connectWithoutStreams(t, func(w http.ResponseWriter, r *http.Request) {
-		if _, err := io.ReadAll(r.Body); err != nil {
-			return
+func TestTheTransportHTTP1UsesNothingElse(t *testing.T) {
+	t.Setenv("CORVO_TRANSPORT", "http1")
+	server := sharedServer(t)
+	expectWork(t, connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor != 1 || isStream(r) {
+			t.Error(r.Proto, r.URL.Path, r.Header)
 		}
-		answer, err := http.Post(servertest.Shared(t).URL+r.URL.Path, r.Header.Get("Content-Type"), nil)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		answer.Body.Close()
-		w.WriteHeader(answer.StatusCode)
-	}, corvo.WithAnswerTime(time.Hour)))
+		server.ServeHTTP(w, r)
+	})))
 }
 
-func TestUnaryCallsReplaceStreamsThatStaySilent(t *testing.T) {
-	swallow := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
-	expectWork(t, connectWithoutStreams(t, swallow, corvo.WithAnswerTime(500*time.Millisecond)), corvo.WithWait(time.Millisecond))
+func TestRequestsGoThroughTheProxyOfTheEnvironment(t *testing.T) {
+	t.Setenv("http_proxy", listen(t, sharedServer(t)))
+	t.Setenv("no_proxy", "other.invalid")
+	expectWork(t, connectTo(t, "http://corvo.invalid:8080", corvo.WithTries(1)))
 }
 
-// expectWork expects that a worker with this client completes jobs of the shared server.
-func expectWork(t *testing.T, client *corvo.Client, options ...corvo.WorkerOption) {
+func TestAnIPv6AddressWithAPath(t *testing.T) {
+	listener, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("this machine has no IPv6:", err)
+	}
+	server := &http.Server{Handler: http.StripPrefix("/jobs", sharedServer(t))}
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
+	expectWork(t, connectTo(t, "http://"+listener.Addr().String()+"/jobs/", corvo.WithTries(1)))
+}
+
+// expectWork expects that a producer and a worker with this client get jobs done.
+func expectWork(t *testing.T, client *corvo.Client) {
 	t.Helper()
-	direct, queue := connect(t)
-	worker := corvo.NewWorker(client, append(options, corvo.WithSignals(false), corvo.WithOnEvent(nil))...)
+	queue := queueName(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})
 	start(t, worker)
 	for n := range 3 {
 		var result int
-		must(t, direct.Call(within(t), corvo.To(queue, n), &result))
+		must(t, client.Call(within(t), corvo.To(queue, n), &result, corvo.WithMaxAttempts(1)))
 		if result != 2*n {
 			t.Errorf("%d gives %d", n, result)
 		}
+	}
+}
+
+// limitedBody fails the test if a request has more bytes than nginx allows by default.
+type limitedBody struct {
+	io.ReadCloser
+	t     *testing.T
+	bytes int
+}
+
+func (b *limitedBody) Read(into []byte) (int, error) {
+	n, err := b.ReadCloser.Read(into)
+	if b.bytes += n; b.bytes > 1<<20 {
+		b.t.Error("a stream has more than 1 MiB")
+		return 0, errors.New("too large")
+	}
+	return n, err
+}
+
+func TestAStreamIsReplacedBeforeItCarriesOneMiB(t *testing.T) {
+	var streams atomic.Int64
+	server := fakeHandler(func(*frame) *frameAnswer { return added("job") })
+	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isStream(r) {
+			streams.Add(1)
+			r.Body = &limitedBody{ReadCloser: r.Body, t: t}
+		}
+		server.ServeHTTP(w, r)
+	}))
+	for ctx := within(t); streams.Load() < 3; {
+		_, err := client.Enqueue(ctx, corvo.To("q", strings.Repeat("x", 100_000)))
+		must(t, err)
 	}
 }

@@ -96,7 +96,6 @@ func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 
 func TestASilentConnectionLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	proxy := newProxy(t, strings.TrimPrefix(servertest.Shared(t).URL, "http://"))
-	// A slow server must not pass for a silent one twice in a row: the worker would give up its streams.
 	client := connectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 2*time.Second))
 	work(t, client, 200, func(events *counts) {
 		events.reach(t, corvo.EventStarted, 50)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"corvo.dev/corvo"
 )
@@ -30,38 +31,62 @@ func (b *backlog) grant(f *frame) *frameAnswer {
 
 func (b *backlog) taken() int { return int(b.granted.Load()) }
 
+// serve acknowledges and fetches like a real server. It sends each frame with a fetch to a channel, if there is one.
+func (b *backlog) serve(fetches chan<- *frame) func(*frame) *frameAnswer {
+	return func(f *frame) *frameAnswer {
+		if f.FetchCount > 0 && fetches != nil {
+			fetches <- f
+		}
+		jobs := b.grant(f)
+		if len(f.Acks) == 0 {
+			return jobs
+		}
+		answer := acked(f)
+		answer.Jobs = jobs.GetJobs()
+		return answer
+	}
+}
+
+func awaitState(t *testing.T, worker *corvo.Worker, what string, holds func(corvo.WorkerState) bool) {
+	t.Helper()
+	if !worker.AwaitState(within(t), holds) {
+		t.Fatal("timed out: ", what)
+	}
+}
+
 func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
-	for name, c := range map[string]struct{ bound, jobs, concurrency, bytes int }{
-		"2,000 results": {bound: 2_000, jobs: 2_500, concurrency: 100, bytes: 1},
-		"64 MiB":        {bound: 256, jobs: 280, concurrency: 1, bytes: 256<<10 - 2},
+	for name, c := range map[string]struct{ bound, jobs, perFetch, bytes int }{
+		"2,000 results": {bound: 2_000, jobs: 2_500, perFetch: 50, bytes: 1},
+		"64 MiB":        {bound: 256, jobs: 280, perFetch: 2, bytes: 256<<10 - 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			jobs, through := &backlog{jobs: c.jobs}, make(chan struct{})
+			var finished changes
+			var handled atomic.Int64
 			client := connectToFake(t, func(f *frame) *frameAnswer {
-				if len(f.Acks) == 0 {
-					return jobs.grant(f)
+				if len(f.Acks) > 0 {
+					<-through
+					return acked(f)
 				}
-				<-through
-				return acked(f)
+				finished.await(t, "the jobs have run", func() bool { return int(handled.Load()) == jobs.taken() })
+				f.FetchCount = int32(c.perFetch) // fewer than the free slots, so the worker keeps long-polling
+				return jobs.grant(f)
 			})
 			var events counts
-			worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(c.concurrency), events.option())
+			worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(1000), events.option())
 			corvo.HandleQueue(worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
+				defer finished.tell()
+				defer handled.Add(1)
 				return job.SetResult(strings.Repeat("x", c.bytes))
 			})
-			worker.OnNoRoom(events.tell)
 			start(t, worker)
 			letThrough := sync.OnceFunc(func() { close(through) })
 			defer letThrough()
-			events.await(t, "the worker stops fetching", func() bool {
-				granted := jobs.taken()
-				started := events.get(corvo.EventStarted)
-				running, _ := worker.InHand()
-				idle := started == granted && running == 0
-				return granted == c.jobs || (idle && worker.Room() == 0 && jobs.taken() == granted)
+			events.reach(t, corvo.EventStarted, c.bound)
+			awaitState(t, worker, "the worker stops fetching", func(s corvo.WorkerState) bool {
+				return s.Polls == 0 || jobs.taken() == c.jobs
 			})
-			// A slot is free a moment before the bytes of its result count, so a few more jobs can come.
-			if granted := jobs.taken(); granted < c.bound || granted >= c.bound+c.concurrency+8 {
+			if granted := jobs.taken(); granted > c.bound+4*c.perFetch {
 				t.Errorf("%d jobs were fetched without an acknowledgement", granted)
 			}
 			letThrough()
@@ -70,38 +95,117 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 	}
 }
 
-func TestPrefetchedJobsWaitForASlot(t *testing.T) {
-	jobs, asked := &backlog{jobs: 10}, make(chan int32, 20)
-	client := connectToFake(t, func(f *frame) *frameAnswer {
-		if len(f.Acks) > 0 {
-			return acked(f)
+// steppedWorker runs a worker whose handlers report their job's fence and return when the test says so.
+type steppedWorker struct {
+	*corvo.Worker
+	events  counts
+	started chan uint64
+	finish  chan struct{}
+	// handlerTime replaces the worker's measurement before a handler returns.
+	handlerTime time.Duration
+}
+
+func startStepped(t *testing.T, client *corvo.Client, options ...corvo.WorkerOption) *steppedWorker {
+	w := &steppedWorker{started: make(chan uint64, 1000), finish: make(chan struct{})}
+	w.Worker = corvo.NewWorker(client, append(options, corvo.WithSignals(false), w.events.option())...)
+	corvo.HandleQueue(w.Worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
+		w.started <- job.Fence
+		select {
+		case <-w.finish:
+			w.AssumeHandlerTime(w.handlerTime)
+		case <-t.Context().Done():
 		}
-		asked <- f.FetchCount
-		return jobs.grant(f)
-	})
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
-	finish := make(chan struct{})
-	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error {
-		<-finish
 		return nil
 	})
-	var full changes
-	worker.OnNoRoom(full.tell)
-	start(t, worker)
-	defer close(finish)
-	expect := func(count int32) {
-		t.Helper()
-		if got := receive(t, asked); got != count {
-			t.Fatalf("it asks for %d jobs, not %d", got, count)
-		}
-		full.await(t, "2 jobs run and 3 wait", func() bool {
-			running, waiting := worker.InHand()
-			return running == 2 && waiting == 3
-		})
+	start(t, w.Worker)
+	return w
+}
+
+func expectFetch(t *testing.T, fetches <-chan *frame, acks int, count int32, free uint32) {
+	t.Helper()
+	if f := receive(t, fetches); len(f.Acks) != acks || f.FetchCount != count || f.FreeSlots == nil || *f.FreeSlots != free {
+		t.Fatalf("the frame is %v, but should have %d acks and fetch %d jobs for %d free slots", f, acks, count, free)
 	}
-	expect(5)
-	finish <- struct{}{}
-	expect(1)
+}
+
+func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
+	fetches := make(chan *frame, 100)
+	w := startStepped(t, connectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
+	full := func(s corvo.WorkerState) bool { return s.Running == 2 && s.Waiting == 3 }
+	expectFetch(t, fetches, 0, 5, 2)
+	awaitState(t, w.Worker, "2 jobs run and 3 wait", full)
+	w.finish <- struct{}{}
+	expectFetch(t, fetches, 1, 1, 0)
+	awaitState(t, w.Worker, "2 jobs run and 3 wait again", full)
+	w.Stop()
+	w.events.reach(t, corvo.EventReleased, 3) // while both handlers still run
+	w.finish <- struct{}{}
+	w.events.reach(t, corvo.EventAcked, 2)
+	if started := w.events.get(corvo.EventStarted); started != 3 {
+		t.Error(started, "jobs have started")
+	}
+}
+
+func TestSlowHandlersGetOneJobForEachAcknowledgement(t *testing.T) {
+	fetches := make(chan *frame, 100)
+	w := startStepped(t, connectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(1))
+	w.handlerTime = time.Second
+	expectFetch(t, fetches, 0, 1, 1)
+	for range 3 {
+		w.finish <- struct{}{}
+		expectFetch(t, fetches, 1, 1, 1)
+	}
+}
+
+func TestJobsAreFetchedAheadOfFastHandlersAndReleasedIfTheyWait(t *testing.T) {
+	jobs := &backlog{jobs: 1000}
+	w := startStepped(t, connectToFake(t, jobs.serve(nil)), corvo.WithConcurrency(1))
+	w.finish <- struct{}{} // even the longest measurement leaves the average below the window
+	receive(t, w.started)
+	receive(t, w.started)
+	ahead := jobs.taken() - 2
+	if ahead < 1 || ahead > 100 {
+		t.Fatal(ahead, "jobs were fetched ahead")
+	}
+	w.events.reach(t, corvo.EventReleased, ahead)
+}
+
+func TestAJobThatMustStartNowGoesFirstAndEndsPrefetching(t *testing.T) {
+	fetches := make(chan *frame, 100)
+	var polled atomic.Bool
+	client := connectToFake(t, func(f *frame) *frameAnswer {
+		if len(f.Acks) > 0 {
+			fetches <- f
+			return acked(f)
+		}
+		if polled.Swap(true) {
+			return nil
+		}
+		answer := leased(1, 2, 3)
+		answer.Jobs[1].StartNow, answer.Jobs[2].StartNow = true, true
+		return answer
+	})
+	w := startStepped(t, client, corvo.WithConcurrency(1), corvo.WithPrefetch(10))
+	w.events.reach(t, corvo.EventReleased, 1)
+	for _, fence := range []uint64{2, 1} {
+		if started := receive(t, w.started); started != fence {
+			t.Fatalf("job %d has started, not job %d", started, fence)
+		}
+		w.finish <- struct{}{}
+		if f := receive(t, fetches); f.FetchCount != int32(f.GetFreeSlots()) {
+			t.Error("it fetches ahead:", f)
+		}
+	}
+}
+
+func TestAHandlerThatIsAddedLaterDoesNotWaitForTheLongPoll(t *testing.T) {
+	polls := make(chan *frame, 100)
+	w := startStepped(t, connectToFake(t, new(backlog).serve(polls)))
+	receive(t, polls) // is never answered
+	corvo.HandleQueue(w.Worker, "late", func(context.Context, *corvo.Job[any]) error { return nil })
+	if f := receive(t, polls); !slices.Contains(f.Queues, "late") {
+		t.Error(f)
+	}
 }
 
 func TestTheOrderOfQueues(t *testing.T) {

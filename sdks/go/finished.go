@@ -46,8 +46,5 @@ func (c *Client) Call(ctx context.Context, payload Payload, result any, options 
 	if result == nil {
 		return nil
 	}
-	if err := unmarshal(string(job.Result), result); err != nil {
-		return &Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + job.ID + ": " + err.Error(), cause: err}
-	}
-	return nil
+	return job.ReadResult(result)
 }

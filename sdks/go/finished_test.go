@@ -52,7 +52,7 @@ func spied(t *testing.T, url string) (*corvo.Client, *spy) {
 	s.Protocols = new(http.Protocols)
 	s.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(s.CloseIdleConnections)
-	client := connectTo(t, url, corvo.WithTransport(s))
+	client := connectTo(t, url, corvo.WithRoundTripper(s))
 	client.OnlyEventsWake(time.Hour, 1<<30)
 	return client, s
 }
@@ -281,7 +281,7 @@ func (a *awayAtFirstRead) RoundTrip(request *http.Request) (*http.Response, erro
 }
 
 func TestFinishedOutlastsAnOutageAtItsFirstRead(t *testing.T) {
-	client, queue := connect(t, corvo.WithTransport(new(awayAtFirstRead)), corvo.WithTries(1))
+	client, queue := connect(t, corvo.WithRoundTripper(new(awayAtFirstRead)), corvo.WithTries(1))
 	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
 	must(t, err)
 	_, err = client.Cancel(within(t), added.ID)

@@ -28,8 +28,8 @@ type handlerOption func(*handler)
 func (set handlerOption) applyToHandler(h *handler) { set(h) }
 
 // WithHandlerTimeout limits the time of an attempt. After it, the handler's context ends with the cause [Timeout] and the
-// attempt has failed, unless [WithOnError] has another outcome for [Timeout]; the slot is free when the handler returns.
-// It panics if d is not positive. Default: no limit.
+// attempt has failed, unless [WithOnError] has another outcome for [Timeout]. The slot is free when the handler returns,
+// or after [WithStuckGrace]. It panics if d is not positive. Default: no limit.
 func WithHandlerTimeout(d time.Duration) HandlerOption {
 	if d <= 0 {
 		panic(fmt.Sprintf("corvo: WithHandlerTimeout: must be more than 0, not %v", d))
@@ -50,7 +50,8 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 
 // Handle says how the jobs of a payload type are done. A handler that returns nil completes the job, with the result of
 // [Delivery.SetResult]; an error fails the attempt, unless it is an outcome like [Snooze]. A panic fails the attempt with
-// its stack. So does a payload that P cannot hold.
+// its stack. So does a payload that P cannot hold. Where P has the type any, numbers arrive as [json.Number], so that no
+// digit is lost.
 //
 // The handler's context ends when the job is no longer this worker's ([LeaseLost]), after [WithHandlerTimeout]
 // ([Timeout]), and when the worker's time to finish is over ([Shutdown]); context.Cause returns the reason. It inherits
@@ -58,7 +59,7 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 //
 // Like the handlers of net/http, handlers share goroutines: one that calls runtime.LockOSThread must unlock before it returns.
 //
-// Like http.Handle, it panics if the queue has a handler already. Call it before Run.
+// Like http.Handle, it panics if the queue has a handler already. A handler that is added to a running worker gets jobs at once.
 func Handle[P Payload](w *Worker, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption) {
 	HandleQueue(w, queueOf[P](), do, options...)
 }
@@ -73,7 +74,7 @@ func HandleQueue[P any](
 		if raw, ok := any(&job.Payload).(*json.RawMessage); ok { // the server has checked it
 			*raw = bytes.Clone(bytes.TrimSpace(delivery.RawPayload))
 		} else if len(delivery.RawPayload) > 0 {
-			if err := json.Unmarshal(delivery.RawPayload, &job.Payload); err != nil {
+			if err := decode(bytes.NewReader(delivery.RawPayload), &job.Payload); err != nil {
 				return fmt.Errorf("payload: %w", err)
 			}
 		}

@@ -64,7 +64,17 @@ func (w *Worker) serveHealth() error {
 	}
 	mux := http.NewServeMux()
 	// A worker without a server is alive: a restart would not help.
-	mux.HandleFunc("GET /livez", func(out http.ResponseWriter, _ *http.Request) { fmt.Fprintln(out, "ok") })
+	mux.HandleFunc("GET /livez", func(out http.ResponseWriter, _ *http.Request) {
+		w.mu.Lock()
+		stuck := w.stuck
+		w.mu.Unlock()
+		if stuck >= w.o.concurrency {
+			message := fmt.Sprintf("%d handlers have not returned after they were cancelled; restart the worker", stuck)
+			http.Error(out, message, http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(out, "ok")
+	})
 	mux.HandleFunc("GET /readyz", func(out http.ResponseWriter, _ *http.Request) {
 		if !w.health.isReady() {
 			http.Error(out, "no answer of the server within the last minute", http.StatusServiceUnavailable)
@@ -88,10 +98,11 @@ func (w *Worker) serveHealth() error {
 
 func (w *Worker) writeMetrics(out io.Writer) {
 	w.mu.Lock()
-	running, waiting := w.running, len(w.ready)
+	running, waiting, stuck := w.running, len(w.ready), w.stuck
 	w.mu.Unlock()
 	fmt.Fprintf(out, "# TYPE corvo_worker_running gauge\ncorvo_worker_running %d\n", running)
 	fmt.Fprintf(out, "# TYPE corvo_worker_waiting gauge\ncorvo_worker_waiting %d\n", waiting)
+	fmt.Fprintf(out, "# TYPE corvo_worker_stuck gauge\ncorvo_worker_stuck %d\n", stuck)
 	fmt.Fprintf(out, "# TYPE corvo_worker_slots gauge\ncorvo_worker_slots %d\n", w.o.concurrency)
 	fmt.Fprintln(out, "# TYPE corvo_worker_events_total counter")
 	w.health.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"corvo.dev/corvo"
 )
@@ -85,4 +86,28 @@ func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
 	events.reach(t, corvo.EventConnectionLost, 1)
 	expectProbe(t, address, "/livez", http.StatusOK)
 	expectProbe(t, address, "/readyz", http.StatusServiceUnavailable)
+}
+
+func TestStuckHandlersLoseTheirSlotsAndFailLivez(t *testing.T) {
+	client, queue := connect(t)
+	var events counts
+	address := freeAddress(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithHealth(address), events.option(),
+		corvo.WithConcurrency(2), corvo.WithStuckGrace(time.Millisecond))
+	free := make(chan struct{})
+	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error {
+		<-free
+		return nil
+	}, corvo.WithHandlerTimeout(time.Millisecond))
+	corvo.HandleQueue(worker, queue+"-other", func(context.Context, *corvo.Job[any]) error { return nil })
+	start(t, worker)
+	defer close(free)
+	for n, status := range []int{http.StatusOK, http.StatusServiceUnavailable} {
+		_, err := client.Enqueue(within(t), corvo.To(queue, n), corvo.WithMaxAttempts(1))
+		must(t, err)
+		events.reach(t, corvo.EventStuck, n+1)
+		expectProbe(t, address, "/livez", status)
+	}
+	expectProbe(t, address, "/metrics", http.StatusOK, "corvo_worker_stuck 2", "corvo_worker_running 0")
+	must(t, client.Call(within(t), corvo.To(queue+"-other", nil), nil))
 }

@@ -49,9 +49,9 @@ func (w *Worker) inHand() []*Delivery {
 func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request := &corvov1.HeartbeatRequest{Worker: w.facts(), Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
+	request := &corvov1.HeartbeatRequest{Worker: w.facts(false), Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for _, d := range jobs {
-		request.Jobs[d.ID] = &corvov1.HeartbeatJobUpdate{Fence: d.Fence, LeaseDuration: leaseSeconds(d.Lease)}
+		request.Jobs[d.ID] = &corvov1.HeartbeatJobUpdate{Fence: d.Fence, LeaseDuration: seconds(d.Lease)}
 	}
 	answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
 	if err != nil {
@@ -75,7 +75,7 @@ func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Dur
 
 // confirmed renews leases that may have been granted long ago, and returns the jobs that are still this worker's. Only
 // the server knows: leases stand still while it is away.
-func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) ([]*corvov1.FetchBatchJob, error) {
+func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) ([]*corvov1.FetchBatchJob, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, w.o.lease/3)
 	defer cancel()
 	var kept []*corvov1.FetchBatchJob
@@ -86,7 +86,7 @@ func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) (
 		}
 		answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
 		if err != nil {
-			return nil, err
+			return nil, toError(ctx, err)
 		}
 		for _, job := range part {
 			if said := answer.Jobs[job.JobId]; said == nil || !beatenOf(said).Lost {
@@ -99,25 +99,26 @@ func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) (
 
 // leave is the last heartbeat. A worker that stops does not wait for a server that does not answer.
 func (w *Worker) leave(ctx context.Context) {
-	facts := w.facts()
-	if facts == nil || !w.health.wasHeard() {
+	if !w.health.wasHeard() {
 		return
 	}
-	facts.Leaving = true
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
-	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: facts})
+	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: w.facts(true)})
 }
 
 // facts is what the server lists about this worker. Queues with very long names are left out: they must not make the
 // server refuse a heartbeat.
-func (w *Worker) facts() *corvov1.WorkerFacts {
+func (w *Worker) facts(isLeaving bool) *corvov1.WorkerFacts {
+	w.mu.Lock()
+	queues := slices.Clone(w.queues)
+	w.mu.Unlock()
 	facts := &corvov1.WorkerFacts{
 		WorkerId: w.o.workerID, Hostname: w.o.hostname, Sdk: sdkName, SdkVersion: sdkVersion, Version: w.o.version,
-		Slots: int32(w.o.concurrency), Queues: w.queues, Capabilities: []string{"quiet", "stop"},
+		Slots: int32(w.o.concurrency), Queues: queues, Capabilities: []string{"quiet", "stop"}, Leaving: isLeaving,
 	}
 	bytes := 0
-	for _, queue := range w.queues {
+	for _, queue := range queues {
 		bytes += len(queue) + 66 // the server adds the namespace
 	}
 	if bytes > 4096 {
@@ -139,7 +140,7 @@ func (w *Worker) obey(order string) {
 	}
 	w.tell(WorkerEvent{Type: EventOrdered, Order: order})
 	if order == "stop" {
-		w.Stop()
+		w.stop()
 	}
-	w.bell.ring()
+	w.changed()
 }

@@ -47,12 +47,17 @@ type Delivery struct {
 	checkpoint string
 	tags       string
 
-	// Of the worker, which guards them.
-	state  deliveryState
-	cancel context.CancelCauseFunc
+	// The worker's mutex guards these fields.
+	handler   *handler
+	fetchedAt time.Time
+	state     deliveryState
+	slot      slotUse
+	cancel    context.CancelCauseFunc
 
 	mu             sync.Mutex
 	result         string
+	artifacts      []Artifact
+	exitsChain     bool
 	acknowledged   bool // by a step: nothing is left to report
 	lostBy         *Error
 	leaseExpiresAt time.Time
@@ -64,7 +69,16 @@ const (
 	stateReady    deliveryState = iota // waits for a free slot
 	stateRunning                       // is with its handler
 	stateFinished                      // has an outcome that the server is being told
-	stateLost                          // is another worker's, or was given up
+	stateLost                          // belongs to another worker, or was cancelled
+)
+
+// slotUse says whether a job's handler is running. A handler can outlast its attempt, for example after its time limit.
+type slotUse int
+
+const (
+	slotNone  slotUse = iota // the handler has not started, or has returned
+	slotTaken                // the handler runs
+	slotLost                 // the handler is stuck, and its slot has gone to another job
 )
 
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
@@ -102,6 +116,28 @@ func (d *Delivery) SetResult(result any) error {
 	defer d.mu.Unlock()
 	d.result = text
 	return nil
+}
+
+// Artifact is a file that belongs to the result of a job.
+type Artifact struct {
+	Name string
+	// URL is where the file is stored, or a "data:" URL with its content. The server neither checks nor reads it.
+	URL string
+}
+
+// AddArtifact lists a file with the job's result. It counts when the handler returns nil. A job can have 100 artifacts,
+// whose names and URLs have at most 256 KiB together; with more, the attempt fails.
+func (d *Delivery) AddArtifact(name, url string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.artifacts = append(d.artifacts, Artifact{name, url})
+}
+
+// ExitChain makes this job the last step of its chain. It counts when the handler returns nil.
+func (d *Delivery) ExitChain() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.exitsChain = true
 }
 
 // Result returns what SetResult has set, as JSON. Middleware can look at it. nil: nothing.

@@ -3,9 +3,13 @@ package corvo
 import (
 	"fmt"
 	"math"
+	"strconv"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -46,11 +50,21 @@ const (
 	Critical Priority = "critical"
 )
 
+// LowPriority returns one of the priorities below [Normal]. The level is 3 to 9, and 9 is the lowest.
+func LowPriority(level int) Priority { return Priority(strconv.Itoa(level)) }
+
+func (p Priority) check() error {
+	if p == "" || p == Normal || p == High || p == Critical || (len(p) == 1 && p >= "3" && p <= "9") {
+		return nil
+	}
+	return invalid("priority", fmt.Sprintf(`must be "critical", "high", "normal" or "3" to "9", not %q`, p))
+}
+
 // WithPriority sets the priority. Default: [Normal].
 func WithPriority(p Priority) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Priority = string(p)
-		return nil
+		return p.check()
 	})
 }
 
@@ -139,6 +153,24 @@ func WithUniquePeriod(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.UniquePeriod = int64(math.Ceil(d.Seconds()))
 		return span("unique_period", d)
+	})
+}
+
+// WithIdempotencyKey sets a key of at most 255 bytes that is unique in the namespace. For 24 hours, another job with the same
+// key is not added, and its result has the ID of this job, even if this job has finished. Default: none.
+func WithIdempotencyKey(key string) EnqueueOption {
+	return jobOption(func(job *corvov1.EnqueueRequest) error {
+		job.IdempotencyKey = key
+		return atMost("idempotency_key", key, 255)
+	})
+}
+
+// WithCallbackURL sets an http or https URL of at most 2,048 bytes. It receives a POST, like that of a webhook, when the job
+// is completed, dead or cancelled. Default: none.
+func WithCallbackURL(url string) EnqueueOption {
+	return jobOption(func(job *corvov1.EnqueueRequest) error {
+		job.CallbackUrl = url
+		return atMost("callback_url", url, 2048)
 	})
 }
 
@@ -278,8 +310,32 @@ func chainStep(field string, payload Payload) (*corvov1.ChainStep, error) {
 	if payload == nil {
 		return nil, nil
 	}
-	text, err := jsonText(field, payload)
-	return &corvov1.ChainStep{Queue: payload.Queue(), PayloadJson: text}, err
+	job, options, err := followUp(field, payload)
+	return &corvov1.ChainStep{Queue: job.GetQueue(), PayloadJson: job.GetPayloadJson(), Options: options}, err
+}
+
+// followUp converts a job that the server adds later, as a step of a chain or the callback of a batch. It has the default
+// options of its payload type, and it is an error if such a job cannot have one of them.
+func followUp(field string, payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions, error) {
+	job, err := Add(payload).request()
+	if refused, ok := err.(*Error); ok {
+		refused.Field, refused.Message = field+"."+refused.Field, field+"."+refused.Message
+	}
+	if _, hasDefaults := payload.(defaulter); err != nil || !hasDefaults {
+		return job, nil, err
+	}
+	options := new(corvov1.JobOptions)
+	target := options.ProtoReflect()
+	job.ProtoReflect().Range(func(given protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		if option := target.Descriptor().Fields().ByName(given.Name()); option != nil {
+			target.Set(option, value)
+		} else if given.Number() != queueField && given.Number() != payloadField {
+			err = invalid(field+"."+strings.TrimSuffix(string(given.Name()), "_json"), fmt.Sprintf(
+				"cannot be set for a chain step or a batch callback; remove it from the Defaults of %T", payload))
+		}
+		return err == nil
+	})
+	return job, options, err
 }
 
 const longest = 366 * 24 * time.Hour
@@ -294,6 +350,9 @@ func span(field string, d time.Duration) error {
 func atMost(field, text string, bytes int) error {
 	if len(text) > bytes {
 		return invalid(field, fmt.Sprintf("must have at most %d bytes, not %d", bytes, len(text)))
+	}
+	if !utf8.ValidString(text) {
+		return invalid(field, fmt.Sprintf("must be valid UTF-8, not %q", text))
 	}
 	return nil
 }

@@ -68,6 +68,10 @@ type JobInfo struct {
 	RevisionNote string
 	Revisions    int     // how often it was sent back
 	CostUSD      float64 // everything that was reported for it
+	// CallbackURL is that of [WithCallbackURL].
+	CallbackURL string
+	// Artifacts are the files that the worker has listed with the result.
+	Artifacts []Artifact
 	// Failures, oldest first; at most the last 100.
 	Failures []Failure
 
@@ -79,6 +83,15 @@ type JobInfo struct {
 	ScheduledAt    time.Time // when a worker can have it
 	ExpireAt       time.Time
 	LeaseExpiresAt time.Time
+}
+
+// ReadResult decodes the job's result into the value that result points to. If the job has none, the value stays as it is.
+// It fails with [InvalidJSON] if the value cannot hold the result.
+func (j *JobInfo) ReadResult(result any) error {
+	if err := unmarshal(string(j.Result), result); err != nil {
+		return &Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error(), cause: err}
+	}
+	return nil
 }
 
 // Failure is one failed attempt.
@@ -103,7 +116,9 @@ func jobInfo(j *corvov1.Job) *JobInfo {
 		WorkerID: j.WorkerId, Hostname: j.Hostname, Fence: j.Fence, HoldReason: j.HoldReason,
 		ReleaseReason: j.ReleaseReason, Agent: agentPosition(j.Agent),
 		RevisionNote: j.RevisionNote, Revisions: int(j.Revisions), CostUSD: j.CostUsd,
-		CreatedAt: timeOf(j.CreatedAt), StartedAt: timeOf(j.StartedAt), CompletedAt: timeOf(j.CompletedAt),
+		CallbackURL: j.CallbackUrl,
+		Artifacts:   convert(j.Artifacts, func(a *corvov1.JobArtifact) Artifact { return Artifact{a.Name, a.Url} }),
+		CreatedAt:   timeOf(j.CreatedAt), StartedAt: timeOf(j.StartedAt), CompletedAt: timeOf(j.CompletedAt),
 		FailedAt: timeOf(j.FailedAt), CancelledAt: timeOf(j.CancelledAt), ScheduledAt: timeOf(j.ScheduledAt),
 		ExpireAt: timeOf(j.ExpireAt), LeaseExpiresAt: timeOf(j.LeaseExpiresAt),
 	}
@@ -119,8 +134,10 @@ func priorityOf(number int32) Priority {
 		return Critical
 	case 1:
 		return High
+	case 2:
+		return Normal
 	}
-	return Normal
+	return LowPriority(int(number))
 }
 
 // timeOf returns the zero time for an absent one.
@@ -235,6 +252,9 @@ func (c *Client) Move(ctx context.Context, id, queue string, options ...CallOpti
 
 // SetPriority changes the priority of a pending or scheduled job. A pending job moves to the end of its new priority.
 func (c *Client) SetPriority(ctx context.Context, id string, priority Priority, options ...CallOption) error {
+	if err := priority.check(); err != nil {
+		return err
+	}
 	request := &corvov1.ChangeJobPriorityRequest{JobId: id, Priority: string(priority)}
 	_, err := call(ctx, c, c.rpc.jobs.ChangeJobPriority, request, options...)
 	return err

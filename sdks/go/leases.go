@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"time"
+	"unicode/utf8"
 
+	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
@@ -54,7 +56,7 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 		Queues:        o.Queues,
 		WorkerId:      o.WorkerID,
 		Hostname:      o.Hostname,
-		LeaseDuration: leaseSeconds(o.Lease),
+		LeaseDuration: seconds(o.Lease),
 		Count:         int32(max(1, o.Count)),
 	}
 	if _, ok := ctx.Deadline(); !ok {
@@ -75,9 +77,9 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 
 // waitingFetch is FetchBatch with a wait of its own. A server waits until 50 ms before the deadline that it is told.
 func waitingFetch(c *Client, wait time.Duration) method[corvov1.FetchBatchRequest, corvov1.FetchBatchResponse] {
-	return func(ctx context.Context, request *fetchCall) (*fetchAnswer, error) {
+	return func(ctx context.Context, request *connect.Request[corvov1.FetchBatchRequest]) (*connect.Response[corvov1.FetchBatchResponse], error) {
 		t := ctx.Value(targetKey{}).(target)
-		t.deadline = wait + 50*time.Millisecond
+		t.kind, t.deadline = requestWait, wait+50*time.Millisecond
 		return c.rpc.worker.FetchBatch(onto(ctx, t), request)
 	}
 }
@@ -92,6 +94,8 @@ type AckOptions struct {
 	Checkpoint any
 	// Usage since the last report.
 	Usage Usage
+	// Artifacts are up to 100 files that belong to the result. Only a job that is completed can have them.
+	Artifacts []Artifact
 	// ExitChain ends the chain of the job: no next step follows.
 	ExitChain bool
 	// AgentStatus ends an iteration of an agent job: "continue" for another one, "hold" to wait for a person, "done" or
@@ -124,6 +128,7 @@ func (c *Client) Ack(ctx context.Context, id string, o AckOptions, options ...Ca
 		AgentStatus:    item.AgentStatus,
 		HoldReason:     item.HoldReason,
 		StepStatus:     item.StepStatus,
+		Artifacts:      item.Artifacts,
 	}, options...)
 	if err != nil {
 		return Acked{}, err
@@ -140,6 +145,12 @@ func ackItem(id string, o AckOptions) (*corvov1.AckBatchItem, error) {
 	}
 	if o.ExitChain {
 		item.StepStatus = "exit"
+	}
+	for _, artifact := range o.Artifacts {
+		if !utf8.ValidString(artifact.Name) || !utf8.ValidString(artifact.URL) {
+			return nil, invalid("artifacts", fmt.Sprintf("must be valid UTF-8, which %q is not", artifact.Name))
+		}
+		item.Artifacts = append(item.Artifacts, &corvov1.JobArtifact{Name: artifact.Name, Url: artifact.URL})
 	}
 	var err error
 	if item.ResultJson, err = jsonText("result", o.Result); err != nil {
@@ -208,13 +219,15 @@ type ReleaseOptions struct {
 	Delay time.Duration
 	// Cancel the job instead: it is no longer needed.
 	Cancel bool
+	// CountAttempt counts the attempt after all, and puts the job behind the others of its priority.
+	CountAttempt bool
 	// Reason is stored with the job, at most 4 KiB; longer text is cut.
 	Reason string
 }
 
 // Release returns a leased job without counting the attempt, or cancels it.
 func (c *Client) Release(ctx context.Context, id string, o ReleaseOptions, options ...CallOption) error {
-	request, err := releaseRequest(id, o)
+	request, err := releaseRequest(id, o, false)
 	if err != nil {
 		return err
 	}
@@ -222,14 +235,14 @@ func (c *Client) Release(ctx context.Context, id string, o ReleaseOptions, optio
 	return err
 }
 
-func releaseRequest(id string, o ReleaseOptions) (*corvov1.ReleaseRequest, error) {
+func releaseRequest(id string, o ReleaseOptions, isUnstarted bool) (*corvov1.ReleaseRequest, error) {
 	if err := span("delay", o.Delay); err != nil {
 		return nil, err
 	}
 	checkpoint, err := jsonText("checkpoint", o.Checkpoint)
 	return &corvov1.ReleaseRequest{
 		JobId: id, Fence: o.Fence, CheckpointJson: checkpoint, DelayMs: milliseconds(o.Delay), Cancel: o.Cancel,
-		Reason: fit(o.Reason),
+		Reason: fit(o.Reason), CountAttempt: o.CountAttempt, Unstarted: isUnstarted,
 	}, err
 }
 
@@ -262,7 +275,7 @@ type Beaten struct {
 func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[string]Beaten, error) {
 	request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for id, beat := range jobs {
-		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: leaseSeconds(beat.Lease), Usage: beat.Usage.wire()}
+		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: seconds(beat.Lease), Usage: beat.Usage.wire()}
 		var err error
 		if update.ProgressJson, err = objectText("progress", beat.Progress); err != nil {
 			return nil, err
@@ -283,7 +296,7 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[strin
 	return beaten, nil
 }
 
-func leaseSeconds(lease time.Duration) int32 { return int32(math.Ceil(lease.Seconds())) }
+func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
 func beatenOf(job *corvov1.HeartbeatJobResponse) Beaten {
 	return Beaten{job.Status != "ok", timeOf(job.LeaseExpiresAt), job.BudgetExceeded}

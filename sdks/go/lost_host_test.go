@@ -28,7 +28,7 @@ func TestAHostThatIsGoneIsLeft(t *testing.T) {
 	others := &http.Transport{Protocols: new(http.Protocols)}
 	others.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(others.CloseIdleConnections)
-	network := corvo.WithTransport(lostHost{"127.0.0.1:1", others})
+	network := corvo.WithRoundTripper(lostHost{"127.0.0.1:1", others})
 	client := connectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithTimeout(20*time.Second))
 	_, err := client.ServerInfo(t.Context())
 	must(t, err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strconv"
 	"time"
 )
 
@@ -14,32 +15,39 @@ import (
 type ClientOption func(*clientOptions)
 
 type clientOptions struct {
-	url       string
-	apiKey    string
-	namespace string
-	headers   [][2]string
-	bearer    func(context.Context) (string, error)
-	tls       *tls.Config
-	transport http.RoundTripper
-	timeout   time.Duration
-	tries     int
-	backoff   backoff
-	trace     func(context.Context) string
+	hasDefaultURL bool // neither an option nor a variable names a server
+	url           string
+	apiKey        string
+	namespace     string
+	headers       [][2]string
+	bearer        func(context.Context) (string, error)
+	tls           *tls.Config
+	transport     Transport
+	roundTripper  http.RoundTripper
+	// followLeader is text, so that check can reject a wrong value of the environment variable.
+	followLeader string
+	timeout      time.Duration
+	tries        int
+	backoff      backoff
+	trace        func(context.Context) string
 	// A peer that is silent without having closed the connection is found out after both times.
 	pingAfter, pingTimeout time.Duration
-	// answerTime is how long a worker waits for an answer, beyond the wait that it has asked for.
+	// answerTime is how long the response to a frame may take, beyond the wait that the frame asks for.
 	answerTime time.Duration
 }
 
 func defaultClientOptions() *clientOptions {
 	return &clientOptions{
-		url:       cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
-		apiKey:    os.Getenv("CORVO_API_KEY"),
-		namespace: os.Getenv("CORVO_NAMESPACE"),
-		timeout:   30 * time.Second,
-		tries:     10,
-		backoff:   defaultBackoff,
-		pingAfter: 10 * time.Second, pingTimeout: 5 * time.Second,
+		hasDefaultURL: os.Getenv("CORVO_SERVER") == "",
+		url:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
+		apiKey:        os.Getenv("CORVO_API_KEY"),
+		namespace:     os.Getenv("CORVO_NAMESPACE"),
+		transport:     Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
+		followLeader:  cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
+		timeout:       30 * time.Second,
+		tries:         10,
+		backoff:       defaultBackoff,
+		pingAfter:     10 * time.Second, pingTimeout: 5 * time.Second,
 		answerTime: 30 * time.Second,
 	}
 }
@@ -48,6 +56,12 @@ func defaultClientOptions() *clientOptions {
 func (o *clientOptions) check() error {
 	if o.timeout < time.Millisecond {
 		return invalid("timeout", fmt.Sprintf("must be at least 1ms, not %v", o.timeout))
+	}
+	if o.transport != TransportAuto && o.transport != TransportHTTP1 {
+		return invalid("transport", fmt.Sprintf(`(CORVO_TRANSPORT) must be "auto" or "http1", not %q`, o.transport))
+	}
+	if o.followLeader != "true" && o.followLeader != "false" {
+		return invalid("follow_leader", fmt.Sprintf(`(CORVO_FOLLOW_LEADER) must be "true" or "false", not %q`, o.followLeader))
 	}
 	if o.tries < 1 {
 		return invalid("tries", fmt.Sprintf("must be at least 1, not %d", o.tries))
@@ -60,13 +74,16 @@ func (o *clientOptions) check() error {
 
 // WithURL sets the address of a server, or of several servers of one cluster with commas between: if one does not
 // answer, the next is used. Default: the environment variable CORVO_SERVER, else http://localhost:8080.
-func WithURL(url string) ClientOption { return func(o *clientOptions) { o.url = url } }
+func WithURL(url string) ClientOption {
+	return func(o *clientOptions) { o.url, o.hasDefaultURL = url, false }
+}
 
 // WithAPIKey sets the API key. Default: the environment variable CORVO_API_KEY.
 func WithAPIKey(key string) ClientOption { return func(o *clientOptions) { o.apiKey = key } }
 
 // WithBearerToken sets a function that returns the bearer token of each call, for example a cached token of an identity
-// provider. If it fails, the call fails with the reason [Unavailable] after the usual repeats. Default: no token.
+// provider. If it fails, the call fails with the reason [Unavailable] after the usual retries. Because the token can
+// depend on the caller's context, such a client sends each [Client.Enqueue] as a request of its own. Default: no token.
 func WithBearerToken(token func(context.Context) (string, error)) ClientOption {
 	return func(o *clientOptions) { o.bearer = token }
 }
@@ -84,10 +101,34 @@ func WithNamespace(name string) ClientOption { return func(o *clientOptions) { o
 // CORVO_CA_CERT, CORVO_CLIENT_CERT and CORVO_CLIENT_KEY name PEM files for what the configuration does not have.
 func WithTLS(config *tls.Config) ClientOption { return func(o *clientOptions) { o.tls = config } }
 
-// WithTransport replaces the HTTP transport. It must support HTTP/2, without TLS for http addresses. Default: a
-// transport of the client's own, with TLS from [WithTLS] and the proxy of the environment.
-func WithTransport(transport http.RoundTripper) ClientOption {
+// Transport selects how the client talks to the server.
+type Transport string
+
+const (
+	// TransportAuto uses HTTP/2 streams where they work, and plain calls everywhere else. The client finds out by itself.
+	TransportAuto Transport = "auto"
+	// TransportHTTP1 uses only HTTP/1.1 calls, and never tries to open a stream.
+	TransportHTTP1 Transport = "http1"
+)
+
+// WithTransport selects how the client talks to the server. Default: the environment variable CORVO_TRANSPORT, else
+// [TransportAuto].
+func WithTransport(transport Transport) ClientOption {
 	return func(o *clientOptions) { o.transport = transport }
+}
+
+// WithFollowLeader sets whether the client moves its calls to the cluster's leader when it can reach the address that the
+// leader advertises. With false, the client uses only the addresses of [WithURL]. Default: the environment variable
+// CORVO_FOLLOW_LEADER ("true" or "false"), else true.
+func WithFollowLeader(follow bool) ClientOption {
+	return func(o *clientOptions) { o.followLeader = strconv.FormatBool(follow) }
+}
+
+// WithRoundTripper sends all requests through your own HTTP transport. [WithTLS] and the proxy variables then have no
+// effect. The client uses streams only if the transport supports HTTP/2, without TLS for http addresses. Default: the
+// client's own transport.
+func WithRoundTripper(roundTripper http.RoundTripper) ClientOption {
+	return func(o *clientOptions) { o.roundTripper = roundTripper }
 }
 
 // WithTimeout limits the time of a call with all its repeats, at least 1ms. A deadline of the call's context counts
@@ -112,7 +153,15 @@ func WithTraceContext(traceparent func(context.Context) string) ClientOption {
 // CallOption is an option of one call that changes something.
 type CallOption interface{ applyToCall(*callOptions) }
 
-type callOptions struct{ requestID string }
+type callOptions struct{ requestID, note string }
+
+type noteOption string
+
+func (note noteOption) applyToCall(o *callOptions) { o.note = string(note) }
+
+// WithNote records why you made a change, in at most 4 KiB. The note appears in the audit log and in events. It is valid
+// for Cancel, Hold, Approve, PauseQueue and Search.Bulk, and other calls fail with [InvalidArgument].
+func WithNote(note string) CallOption { return noteOption(note) }
 
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
 type RequestIDOption string

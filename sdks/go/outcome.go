@@ -28,7 +28,12 @@ type outcome struct {
 	delay     time.Duration
 	reason    string
 	iteration Iteration
+	// isUnstarted marks the release of a job that no handler has seen.
+	isUnstarted bool
 }
+
+// completed is the outcome of a handler that has returned nil.
+var completed = &outcome{kind: outcomeComplete}
 
 // Error implements error. Jobs show it as the error of a failed attempt.
 func (o *outcome) Error() string {
@@ -88,11 +93,11 @@ func Hold(reason string, iteration Iteration) error {
 
 // outcomeOf returns how an attempt ends whose handler has returned err.
 func outcomeOf(err error) *outcome {
+	if err == nil {
+		return completed
+	}
 	var o *outcome
-	switch {
-	case err == nil:
-		return &outcome{kind: outcomeComplete}
-	case errors.As(err, &o):
+	if errors.As(err, &o) {
 		if o.cause != nil { // with what the handler has wrapped around it
 			wrapped := *o
 			wrapped.cause = err
@@ -127,10 +132,8 @@ func backtrace(err error) string {
 
 // IsFailure reports whether an error that a handler returned fails the attempt. Outcomes like [Snooze] and [Continue] do
 // not. For middleware.
-func IsFailure(err error) bool {
-	switch outcomeOf(err).kind {
-	case outcomeFail, outcomeRetry, outcomeDiscard:
-		return true
-	}
-	return false
+func IsFailure(err error) bool { return outcomeOf(err).isFailure() }
+
+func (o *outcome) isFailure() bool {
+	return o.kind == outcomeFail || o.kind == outcomeRetry || o.kind == outcomeDiscard
 }

@@ -2,9 +2,14 @@ package corvo
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"reflect"
 	"strings"
+	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -17,7 +22,7 @@ import (
 //	func (Mail) Queue() string { return "mail" }
 //
 // A payload type may also have a method Defaults() []corvo.EnqueueOption with the options of all its jobs. Options of a
-// call win over them. For a queue whose name is known only at run time, see [To].
+// call win over them. They also apply when the job is a step of a [Chain] or the callback of a batch. For a queue whose name is known only at run time, see [To].
 type Payload interface{ Queue() string }
 
 // defaulter is a payload type with options for all its jobs.
@@ -74,6 +79,9 @@ func checkedQueue(queue string) (string, error) {
 	if len(queue) == 0 || len(queue) > 255 {
 		return "", invalid("queue", fmt.Sprintf("must have 1 to 255 bytes, not %d", len(queue)))
 	}
+	if !utf8.ValidString(queue) {
+		return "", invalid("queue", fmt.Sprintf("must be valid UTF-8, not %q", queue))
+	}
 	if strings.Contains(queue, "*") { // the server would take it literally
 		return "", invalid("queue", fmt.Sprintf(`%q contains "*": wildcards are not supported, so name each queue`, queue))
 	}
@@ -88,7 +96,7 @@ func jsonText(field string, value any) (string, error) {
 		refused.cause = err
 		return "", refused
 	}
-	return validText(string(text)), nil // raw JSON may have other bytes, and one of them would spoil a whole frame
+	return string(text), nil
 }
 
 // objectText is jsonText where the server takes only an object.
@@ -112,7 +120,41 @@ func jsonBytes(value any) ([]byte, error) {
 	if a, ok := value.(addressed); ok {
 		return jsonBytes(a.value)
 	}
-	return marshal(value)
+	text, err := marshal(value)
+	// encoding/json replaces bytes that are not UTF-8 without an error, and writes the replacement in one of two ways.
+	mayBeReplaced := bytes.Contains(text, []byte(`\ufffd`)) || bytes.Contains(text, []byte("\uFFFD"))
+	if !utf8.Valid(text) || (mayBeReplaced && hasInvalidText(reflect.ValueOf(value), 0)) {
+		return nil, errors.New("it contains text that is not valid UTF-8; use []byte for binary data")
+	}
+	return text, err
+}
+
+// hasInvalidText reports whether a string that encoding/json would write is not valid UTF-8.
+func hasInvalidText(v reflect.Value, depth int) bool {
+	if !v.IsValid() || depth > 1000 || v.Type().Implements(reflect.TypeFor[json.Marshaler]()) ||
+		v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+		return false
+	}
+	switch v.Kind() {
+	case reflect.String:
+		return !utf8.ValidString(v.String())
+	case reflect.Pointer, reflect.Interface:
+		return hasInvalidText(v.Elem(), depth+1)
+	case reflect.Slice, reflect.Array, reflect.Map:
+		for key, element := range v.Seq2() {
+			if hasInvalidText(key, depth+1) || hasInvalidText(element, depth+1) {
+				return true
+			}
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			field := v.Type().Field(i)
+			if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && hasInvalidText(v.Field(i), depth+1) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // marshal is json.Marshal without escapes for HTML, which would make texts longer. Raw JSON keeps its bytes.
@@ -134,5 +176,12 @@ func unmarshal(text string, value any) error {
 	if text == "" {
 		return nil
 	}
-	return json.Unmarshal([]byte(text), value)
+	return decode(strings.NewReader(text), value)
+}
+
+// decode is json.Unmarshal, except that a number in an interface value keeps all its digits. A float64 has only 15.
+func decode(text io.Reader, value any) error {
+	decoder := json.NewDecoder(text)
+	decoder.UseNumber()
+	return decoder.Decode(value)
 }

@@ -11,9 +11,10 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Numbers of fields: jobs of EnqueueBatchRequest, and those of EnqueueRequest.
+// Numbers of fields: jobs of EnqueueBatchRequest, enqueues of LifecycleStreamRequest, and those of EnqueueRequest.
 const (
 	jobsField        = 1
+	enqueuesField    = 8
 	queueField       = 1
 	payloadField     = 2
 	backoffField     = 104
@@ -53,7 +54,7 @@ func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID stri
 // appendPlainList adds the jobs of an EnqueueBatchRequest. nil: a job has options, is large or is wrong, or one request is
 // not enough.
 func appendPlainList(list []byte, jobs []NewJob, traceparent string) []byte {
-	if len(jobs) > jobsMax || slices.ContainsFunc(jobs, NewJob.hasOptions) || !utf8.ValidString(traceparent) {
+	if len(jobs) > jobsMax || slices.ContainsFunc(jobs, NewJob.hasOptions) {
 		return nil
 	}
 	var one []byte
@@ -100,7 +101,7 @@ func (j NewJob) appendPlain(b []byte, traceparent string) []byte {
 		return nil
 	}
 	queue, err := checkedQueue(j.payload.Queue())
-	if err != nil || !utf8.ValidString(queue) {
+	if err != nil || !utf8.ValidString(traceparent) {
 		return nil
 	}
 	payload := []byte(j.rawObject())
@@ -110,6 +111,7 @@ func (j NewJob) appendPlain(b []byte, traceparent string) []byte {
 	if err != nil || len(payload) > payloadBytesDefault || !utf8.Valid(payload) {
 		return nil
 	}
+	b = slices.Grow(b, len(queue)+len(payload)+len(traceparent)+32)
 	b = appendField(b, queueField, queue)
 	b = appendField(b, payloadField, payload)
 	b = appendField(b, backoffField, string(EqualJitter))

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"corvo.dev/corvo"
@@ -59,6 +61,13 @@ func serveFrames(t *testing.T, answer func(stream uint32) []byte) string {
 
 func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	reset := func(stream uint32, code byte) []byte { return h2Frame(h2Reset, 0, stream, 0, 0, 0, code) }
+	// The peer speaks only HTTP/2, and answers only the first request.
+	connectTo := func(t *testing.T, url string, tries corvo.ClientOption) *corvo.Client {
+		h2c := &http.Transport{Protocols: new(http.Protocols)}
+		h2c.Protocols.SetUnencryptedHTTP2(true)
+		t.Cleanup(h2c.CloseIdleConnections)
+		return connectTo(t, url, tries, corvo.WithRoundTripper(h2c), corvo.WithTransport(corvo.TransportHTTP1))
+	}
 	for name, answer := range map[string]func(uint32) []byte{
 		"ENHANCE_YOUR_CALM":      func(s uint32) []byte { return reset(s, h2EnhanceYourCalm) },
 		"GOAWAY with it":         func(s uint32) []byte { return h2Frame(h2GoAway, 0, 0, 0, 0, 0, byte(s), 0, 0, 0, h2EnhanceYourCalm) },
@@ -94,7 +103,7 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	}
 }
 
-func TestAMissingServerIsNamedWithWhatToDo(t *testing.T) {
+func TestAMissingServerIsNamed(t *testing.T) {
 	client := connectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
 	_, ofCall := client.Enqueue(within(t), corvo.To("q", 1))
 	ofWorker := make(chan error, 100)
@@ -105,11 +114,20 @@ func TestAMissingServerIsNamedWithWhatToDo(t *testing.T) {
 	}))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
-	const wanted = "corvo: no server answers at http://127.0.0.1:1/queue: dial tcp 127.0.0.1:1: connect: connection refused; " +
-		`start one with "corvo dev" (npm package @corvo/cli), or set CORVO_SERVER to the address of yours`
+	const wanted = "corvo: no server answers at http://127.0.0.1:1/queue: dial tcp 127.0.0.1:1: connect: connection refused"
 	for _, err := range []error{ofCall, receive(t, ofWorker)} {
 		if !errors.Is(err, corvo.Unavailable) || err.Error() != wanted {
 			t.Error(err)
 		}
+	}
+}
+
+func TestWithoutAConfiguredServerTheErrorSaysHowToStartOne(t *testing.T) {
+	t.Setenv("CORVO_SERVER", "")
+	client, err := corvo.Connect(corvo.WithRoundTripper(lostHost{name: "localhost:8080"}), corvo.WithTries(1))
+	must(t, err)
+	defer client.Close()
+	if _, err := client.ServerInfo(within(t)); err == nil || !strings.Contains(err.Error(), `start one with "corvo dev"`) {
+		t.Error(err)
 	}
 }

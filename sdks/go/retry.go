@@ -39,11 +39,8 @@ func pause(ctx context.Context, d time.Duration) bool {
 // repeat makes a call until it succeeds, is refused, or has used its time and its tries. The call must be safe to
 // repeat: it only reads, or it carries a request ID or a fence.
 func (c *Client) repeat(ctx context.Context, call func(context.Context) error) error {
-	if _, ok := ctx.Deadline(); !ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.o.timeout)
-		defer cancel()
-	}
+	ctx, cancel := c.withTimeLimit(ctx)
+	defer cancel()
 	return c.repeatTries(ctx, c.o.tries, call)
 }
 
@@ -68,14 +65,37 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		}
 		e := toError(ctx, err)
 		c.servers.failed(target, e)
-		if ctx.Err() != nil || try == tries || !(e.Retryable() || e.OutcomeUnknown() || e.Reason == Behind) {
-			return e.ofCall(wasUnknown)
-		}
-		wait := max(e.RetryAfter, c.backoff.wait(try-1))
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
+		if !(e.Retryable() || e.OutcomeUnknown() || e.Reason == Behind) || !c.awaitRetry(ctx, e, try, tries) {
 			return e.ofCall(wasUnknown)
 		}
 		wasUnknown = wasUnknown || e.OutcomeUnknown()
-		pause(ctx, wait)
 	}
+}
+
+// awaitRetry waits after a failed try, counted from 1. It returns false at once if the call has no try or no time left.
+// The wait ends early if the context ends or the client is closed, and the next try then reports that.
+func (c *Client) awaitRetry(ctx context.Context, e *Error, try, tries int) bool {
+	if ctx.Err() != nil || c.life.Err() != nil || try == tries {
+		return false
+	}
+	wait := max(e.RetryAfter, c.backoff.wait(try-1))
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
+		return false
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	case <-c.life.Done():
+	}
+	return true
+}
+
+// withTimeLimit applies the client's time limit to a context that has no deadline.
+func (c *Client) withTimeLimit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, c.o.timeout)
 }

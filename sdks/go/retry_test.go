@@ -19,7 +19,7 @@ func TestAFrameIsTriedTwelveTimesWithinALease(t *testing.T) {
 			wait = event.RetryIn
 			cancel()
 		}))
-		worker.retryLater(ctx, "fetch", silent, 20)
+		worker.retryLater(ctx, "fetch", errNoResponse, 20)
 		if ctx.Err() == nil || wait > 250*time.Millisecond {
 			t.Fatalf("after a long outage it waits %v", wait)
 		}

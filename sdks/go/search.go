@@ -29,6 +29,8 @@ type JobFilter struct {
 	PayloadContains string
 	// PayloadJQ is one condition on the payload, for example `.user.id == 42` or `.items | length > 2`.
 	PayloadJQ string
+	// Agent selects only agent jobs.
+	Agent bool
 	// HasErrors: at least one attempt has failed.
 	HasErrors     bool
 	ErrorContains string
@@ -69,7 +71,7 @@ func (f JobFilter) wire() *corvov1.SearchFilter {
 	return &corvov1.SearchFilter{
 		Queue: f.Queue, QueuePrefix: f.QueuePrefix, Priority: string(f.Priority), Tags: f.Tags,
 		State:           convert(f.States, func(s JobState) string { return string(s) }),
-		PayloadContains: f.PayloadContains, PayloadJq: f.PayloadJQ, HasErrors: f.HasErrors,
+		PayloadContains: f.PayloadContains, PayloadJq: f.PayloadJQ, HasErrors: f.HasErrors, Agent: f.Agent,
 		ErrorContains: f.ErrorContains, ErrorGroup: f.ErrorGroup, UniqueKey: f.UniqueKey, BatchId: f.BatchID,
 		ChainId: f.ChainID, ParentId: f.ParentID, WorkerId: f.WorkerID, JobIdPrefix: f.JobIDPrefix,
 		AttemptMin: number(f.AttemptMin), AttemptMax: number(f.AttemptMax),

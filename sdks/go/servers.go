@@ -17,7 +17,8 @@ const lostFor = 10 * time.Second
 // it, which saves the cluster from forwarding every call.
 type servers struct {
 	urls []string // without slashes at their ends
-	// probe reports whether the leader's URL can be used in place of the current one.
+	// probe reports whether the leader's URL can be used in place of the current one. If it is nil, the client does not
+	// follow the leader.
 	probe   func(ctx context.Context, leader, current string) bool
 	probing sync.Mutex // is held during a probe
 	// serves reports whether a server serves calls. Without it, silent servers are not noticed.
@@ -27,23 +28,31 @@ type servers struct {
 	current   string
 	lost      string // the last server that failed
 	lostUntil time.Time
-	proxied   bool // the leader is out of reach: the current server forwards streams
 	watches   map[string]*silenceWatch
 }
 
 // target is the server of one try.
 type target struct {
-	url string
-	// proxied: the server should forward a stream to the leader.
-	proxied bool
+	url  string
+	kind requestKind
+	// forwardFrames asks a follower to forward frames to the leader instead of rejecting them.
+	forwardFrames bool
 	// anonymous: the call is sent without the credential and without the application's own headers.
 	anonymous bool
 	// deadline is what the server is told instead of the context's deadline. 0: the context's.
 	deadline time.Duration
-	// ownConnection: the call gets a new connection, which is closed afterwards.
-	ownConnection bool
-	watch         *silenceWatch
+	watch    *silenceWatch
 }
+
+// requestKind decides which connections a request can use.
+type requestKind int
+
+const (
+	requestCall   requestKind = iota // is answered at once
+	requestWait                      // stays open, like a long poll or a stream of events
+	requestStream                    // streams in both directions, which needs HTTP/2
+	requestCheck                     // must not share a connection with calls, which could hold it up
+)
 
 type targetKey struct{}
 
@@ -75,7 +84,7 @@ func isTLS(url string) bool { return strings.HasPrefix(strings.ToLower(url), "ht
 func (s *servers) pick() target {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return target{url: s.current, proxied: s.proxied, watch: s.watchOf(s.current)}
+	return target{url: s.current, watch: s.watchOf(s.current)}
 }
 
 // watchOf must be called with mu held.
@@ -99,7 +108,7 @@ func (s *servers) leaveSilent(w *silenceWatch, other string) {
 	defer s.mu.Unlock()
 	s.lost, s.lostUntil = w.url, time.Now().Add(lostFor)
 	if s.current == w.url {
-		s.current, s.proxied = other, false
+		s.current = other
 	}
 	delete(s.watches, w.url)
 	w.leave()
@@ -116,7 +125,7 @@ func (s *servers) failed(t target, err *Error) {
 	if t.url != s.current {
 		return
 	}
-	s.lost, s.lostUntil, s.proxied = t.url, time.Now().Add(lostFor), false
+	s.lost, s.lostUntil = t.url, time.Now().Add(lostFor)
 	s.current = s.urls[(slices.Index(s.urls, t.url)+1)%len(s.urls)]
 }
 
@@ -124,7 +133,7 @@ func (s *servers) failed(t target, err *Error) {
 // during the probe, so a leader that is out of reach does not delay them.
 func (s *servers) followInBackground(ctx context.Context, t target, leader string) {
 	leader = strings.TrimRight(leader, "/")
-	if s.mayFollow(t, leader) && s.probing.TryLock() {
+	if leader != "" && s.probe != nil && s.mayFollow(t, leader) && s.probing.TryLock() {
 		go func() {
 			defer s.probing.Unlock()
 			s.probeAndFollow(ctx, t, leader)
@@ -132,31 +141,7 @@ func (s *servers) followInBackground(ctx context.Context, t target, leader strin
 	}
 }
 
-// redirectStreams is called when a server has rejected a stream. The next one goes to the leader, or else through that
-// server.
-func (s *servers) redirectStreams(ctx context.Context, t target, leader string) {
-	leader = strings.TrimRight(leader, "/")
-	if !isBaseURL(leader) {
-		return
-	}
-	if !slices.Contains(s.urls, leader) {
-		s.probing.Lock()
-		s.probeAndFollow(ctx, t, leader)
-		s.probing.Unlock()
-	} else if s.mayFollow(t, leader) {
-		s.move(t, leader)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t.url == s.current {
-		s.proxied = true
-	}
-}
-
 func (s *servers) probeAndFollow(ctx context.Context, t target, leader string) {
-	if !s.mayFollow(t, leader) {
-		return
-	}
 	if s.probe(ctx, leader, t.url) {
 		s.move(t, leader)
 	} else if ctx.Err() == nil {
@@ -182,6 +167,6 @@ func (s *servers) move(from target, leader string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if from.url == s.current {
-		s.current, s.proxied = leader, false
+		s.current = leader
 	}
 }

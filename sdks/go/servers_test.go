@@ -12,38 +12,41 @@ func TestServers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.probe = func(_ context.Context, leader, _ string) bool { return leader == "http://d:1" }
-	expect := func(url string, proxied bool) {
+	s.probe = func(_ context.Context, leader, _ string) bool { return leader != "http://e:1" }
+	follow := func(from, leader string) {
+		s.followInBackground(t.Context(), target{url: from}, leader)
+		s.probing.Lock() // waits for a probe, if one has started
+		defer s.probing.Unlock()
+	}
+	expect := func(url string) {
 		t.Helper()
-		if got := s.pick(); got.url != url || got.proxied != proxied {
-			t.Fatalf("%+v, not %s %v", got, url, proxied)
+		if got := s.pick(); got.url != url {
+			t.Fatalf("%s, not %s", got.url, url)
 		}
 	}
-	expect("http://a:1", false)
+	expect("http://a:1")
 	s.failed(target{url: "http://a:1"}, &Error{Reason: NotFound}) // an answer
-	expect("http://a:1", false)
+	expect("http://a:1")
 	s.failed(target{url: "http://a:1"}, gone)
 	s.failed(target{url: "http://a:1"}, gone) // another call has noticed it, too
-	expect("http://b:1", false)
-	s.redirectStreams(t.Context(), target{url: "http://b:1"}, "http://a:1") // which has just failed
-	expect("http://b:1", true)
+	expect("http://b:1")
+	follow("http://b:1", "http://a:1") // which has just failed
+	expect("http://b:1")
 	s.lostUntil = time.Now()
-	s.redirectStreams(t.Context(), target{url: "http://b:1"}, "http://d:1/") // a leader that is not on the list
-	expect("http://d:1", false)
+	follow("http://b:1", "http://d:1/") // a leader that is not on the list
+	expect("http://d:1")
 	s.failed(target{url: "http://d:1"}, gone)
-	expect("http://a:1", false)
-	s.redirectStreams(t.Context(), target{url: "http://a:1"}, "not an address")
-	expect("http://a:1", false)
-	s.redirectStreams(t.Context(), target{url: "http://a:1"}, "http://e:1") // which fails its probe
-	expect("http://a:1", true)
+	expect("http://a:1")
+	follow("http://a:1", "not an address")
+	expect("http://a:1")
+	follow("http://a:1", "http://e:1") // which fails its probe
+	expect("http://a:1")
 
 	for _, secure := range []string{"https://a:1", "HTTPS://a:1"} {
 		s, _ = newServers(secure)
 		s.probe = func(context.Context, string, string) bool { return true }
-		s.redirectStreams(t.Context(), target{url: secure}, "http://b:1") // credentials do not leave TLS
-		s.followInBackground(t.Context(), target{url: secure}, "http://b:1")
-		s.probing.Lock() // waits for a probe, if one has started
-		expect(secure, true)
+		follow(secure, "http://b:1") // credentials do not leave TLS
+		expect(secure)
 	}
 	for _, wrong := range []string{"", "localhost:8080", "http://a,", "ftp://a"} {
 		if _, err := newServers(wrong); err == nil {

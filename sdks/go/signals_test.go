@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -37,6 +39,9 @@ func stuckWorker(queue string) {
 func init() {
 	if queue := os.Getenv(stuckQueue); queue != "" {
 		program = func() { stuckWorker(queue) }
+	}
+	if shape := os.Getenv(programShape); shape != "" {
+		program = func() { programWithWorker(shape) }
 	}
 }
 
@@ -70,5 +75,54 @@ func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 	}
 	if process.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
 		t.Error(err)
+	}
+}
+
+// programShape names the variable that turns the test program into programWithWorker.
+const programShape = "CORVO_TEST_PROGRAM_SHAPE"
+
+// programWithWorker runs a worker in one of the ways in which programs do. It prints a line when the worker is running.
+func programWithWorker(shape string) {
+	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"))
+	if err != nil {
+		panic(err)
+	}
+	running := sync.OnceFunc(func() { fmt.Println("running") })
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) { running() }))
+	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
+	cleanUp := func() { time.Sleep(1500 * time.Millisecond) } // takes longer than the worker waits for the program
+	switch shape {
+	case "beside a server":
+		go worker.Run(context.Background())
+		time.Sleep(time.Hour)
+	case "in main":
+		_ = worker.Run(context.Background())
+		cleanUp()
+	case "with its own handler":
+		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+		go worker.Run(ctx)
+		<-ctx.Done()
+		stop()
+		cleanUp()
+	}
+}
+
+func TestAfterDrainingAProgramReactsToTheSignalAsItWouldWithoutAWorker(t *testing.T) {
+	t.Parallel()
+	for shape, wanted := range map[string]string{
+		"beside a server": "signal: terminated", "in main": "exit status 0", "with its own handler": "exit status 0",
+	} {
+		process := exec.CommandContext(within(t), os.Args[0])
+		process.Env = append(os.Environ(), programShape+"="+shape)
+		out, err := process.StdoutPipe()
+		must(t, err)
+		must(t, process.Start())
+		bufio.NewScanner(out).Scan()
+		must(t, process.Process.Signal(syscall.SIGTERM))
+		defer func() { // the programs end side by side
+			if _ = process.Wait(); process.ProcessState.String() != wanted {
+				t.Errorf("%s: %s", shape, process.ProcessState)
+			}
+		}()
 	}
 }

@@ -140,14 +140,14 @@ func (w *silenceWatch) check(ctx context.Context, cancel context.CancelFunc) str
 	return ""
 }
 
-// serves reports whether a node serves a read, for which it needs the leader. The call has a connection of its own,
-// because large requests can hold up the one that is in use.
+// serves reports whether a node serves a read, for which it needs the leader. The call avoids the connection of other
+// calls, because large requests can hold that up.
 func (c *Client) serves(ctx context.Context, url string) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.life, cancel)()
 	request := connect.NewRequest(&corvov1.GetServerInfoRequest{})
-	_, err := c.rpc.worker.GetServerInfo(onto(ctx, target{url: url, ownConnection: true}), request)
+	_, err := c.rpc.worker.GetServerInfo(onto(ctx, target{url: url, kind: requestCheck}), request)
 	return err == nil
 }
 

@@ -3,15 +3,12 @@ package corvo_test
 import (
 	"context"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 	"time"
 
 	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
 )
 
 // namedNode gives its jobs its name as their ID.
@@ -21,11 +18,6 @@ type namedNode struct {
 	delay time.Duration // of each enqueue
 	// cutOff: it answers PINGs, but serves no read.
 	cutOff bool
-}
-
-func (n namedNode) Enqueue(context.Context, *rpc.Request[corvov1.EnqueueRequest]) (*rpc.Response[corvov1.EnqueueResponse], error) {
-	time.Sleep(n.delay)
-	return rpc.NewResponse(&corvov1.EnqueueResponse{JobId: n.name}), nil
 }
 
 func (n namedNode) GetServerInfo(
@@ -38,14 +30,13 @@ func (n namedNode) GetServerInfo(
 }
 
 func (n namedNode) start(t *testing.T) string {
-	mux := http.NewServeMux()
-	mux.Handle(corvov1connect.NewWorkerServiceHandler(n))
-	server := httptest.NewUnstartedServer(mux)
-	server.Config.Protocols = new(http.Protocols)
-	server.Config.Protocols.SetUnencryptedHTTP2(true)
-	server.Start()
-	t.Cleanup(server.Close)
-	return server.URL
+	if n.answer == nil {
+		n.answer = func(*frame) *frameAnswer {
+			time.Sleep(n.delay)
+			return added(n.name)
+		}
+	}
+	return listen(t, n.serve(n))
 }
 
 // frozenNode accepts connections and never reads them, like a process that has been suspended.

@@ -1,50 +1,151 @@
 package corvo
 
-import "context"
+// This file runs handlers, at most one for each of the worker's slots.
 
-// slotted is a job that has a slot, and waits for a goroutine.
-type slotted struct {
-	ctx      context.Context
-	delivery *Delivery
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+// slotState is the part of a worker that runs handlers. The worker's mutex guards it.
+type slotState struct {
+	ready   []*Delivery // wait for a slot or for a goroutine, in the order in which they will start
+	running int         // handlers that have a slot
+	// stuck counts the handlers that have lost their slot because they did not return when they were cancelled.
+	stuck int
+	// abandoned is how many of the running handlers the shutdown no longer waits for.
+	abandoned int
+	// hasSpare is true if a goroutine has been started that has not yet looked for a job.
+	hasSpare bool
 }
 
-// startReady gives free slots to the jobs that wait. The caller holds w.mu.
-func (w *Worker) startReady() {
-	for w.running < w.o.concurrency && len(w.ready) > 0 {
-		d := w.ready[0]
-		w.ready[0] = nil
-		w.ready = w.ready[1:]
-		w.running++
-		d.state = stateRunning
-		ctx, cancel := context.WithCancelCause(w.values)
-		d.cancel = cancel
-		w.starts = append(w.starts, slotted{ctx, d})
-	}
-	w.keepSpare()
+// canStart reports whether a job and a slot are available. The caller holds w.mu.
+func (w *Worker) canStart() bool {
+	return len(w.ready) > 0 && w.running < w.o.concurrency && w.stopping.Err() == nil
 }
 
-// keepSpare sees to it that a goroutine without a job is on its way while jobs wait for one, so that no job waits for the
-// handler of another. The caller holds w.mu.
+// keepSpare makes sure that a goroutine is on its way while a job could start, so that no job waits for the handler of
+// another. The caller holds w.mu.
 func (w *Worker) keepSpare() {
-	if len(w.starts) > 0 && !w.hasSpare {
+	if !w.hasSpare && w.canStart() {
 		w.hasSpare = true
 		go w.runHandlers()
 	}
 }
 
-// runHandlers works on jobs until none waits. Quick handlers share a few goroutines: starting one and growing its stack
-// takes longer than all else that a worker does for a job.
+// runHandlers works on jobs until none can start. Fast handlers share a few goroutines, because starting one and growing
+// its stack takes longer than everything else that a worker does for a job.
 func (w *Worker) runHandlers() {
 	w.mu.Lock()
 	w.hasSpare = false
-	for len(w.starts) > 0 {
-		next := w.starts[0]
-		w.starts[0] = slotted{}
-		w.starts = w.starts[1:]
+	for w.canStart() {
+		d := w.ready[0]
+		w.ready[0] = nil
+		w.ready = w.ready[1:]
+		w.running++
+		var ctx context.Context
+		ctx, d.cancel = context.WithCancelCause(w.values)
+		d.state, d.slot = stateRunning, slotTaken
 		w.keepSpare()
 		w.mu.Unlock()
-		w.work(next.ctx, next.delivery)
+		w.work(ctx, d)
 		w.mu.Lock()
 	}
 	w.mu.Unlock()
+}
+
+var errGoexit = errors.New("the handler ended its goroutine")
+
+// work runs one attempt and frees its slot.
+func (w *Worker) work(ctx context.Context, d *Delivery) {
+	startedAt := time.Now()
+	w.tell(WorkerEvent{Type: EventStarted, Job: d})
+	if d.handler != nil && d.handler.timeout > 0 {
+		defer time.AfterFunc(d.handler.timeout, func() { w.expire(d) }).Stop()
+	}
+	err := errGoexit
+	defer func() { // also runs after runtime.Goexit
+		d.cancel(nil)
+		end, took := endingOf(d, err), time.Since(startedAt)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.prefetch.measured(took)
+		if d.slot == slotLost {
+			w.stuck--
+		} else {
+			w.running--
+		}
+		d.slot = slotNone
+		if d.state == stateRunning {
+			w.settle(d, end)
+		}
+		if err == errGoexit {
+			w.keepSpare()
+		}
+		if !w.isGathering || w.running+len(w.ready) == 0 {
+			w.changed()
+		}
+	}()
+	err = w.attempt(ctx, d)
+}
+
+// expire ends an attempt that has reached its handler's time limit.
+func (w *Worker) expire(d *Delivery) {
+	w.mu.Lock()
+	isRunning := d.state == stateRunning
+	if isRunning {
+		d.state = stateFinished
+	}
+	w.mu.Unlock()
+	if !isRunning {
+		return
+	}
+	reason := handlerTimeout(d.handler.timeout)
+	w.interrupt(d, reason)
+	end := endingOf(d, w.judged(d.handler, reason))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.settle(d, end)
+	w.changed()
+}
+
+// lose stops the work on a job that no longer belongs to this worker. If the job has finished, the report of its outcome
+// finds that out by itself.
+func (w *Worker) lose(d *Delivery) {
+	if d.isAcknowledged() {
+		return
+	}
+	w.mu.Lock()
+	isOpen := d.state == stateReady || d.state == stateRunning
+	if isOpen {
+		d.state = stateLost
+		w.ready = slices.DeleteFunc(w.ready, func(other *Delivery) bool { return other == d })
+	}
+	w.mu.Unlock()
+	if isOpen {
+		w.interrupt(d, leaseLost())
+		w.forget(d)
+		w.tell(WorkerEvent{Type: EventLeaseLost, Job: d, Err: LeaseLost})
+	}
+}
+
+// interrupt cancels a handler's context. If the handler has not returned after the grace period, its slot goes to another
+// job. Go cannot stop a goroutine, so the handler itself keeps running.
+func (w *Worker) interrupt(d *Delivery, reason *Error) {
+	d.end(reason)
+	time.AfterFunc(w.o.stuckGrace, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if d.slot != slotTaken {
+			return
+		}
+		d.slot = slotLost
+		w.running--
+		w.stuck++
+		w.keepSpare()
+		w.changed()
+		w.taskLocked(func() { w.tell(WorkerEvent{Type: EventStuck, Job: d, Err: reason}) })
+	})
 }

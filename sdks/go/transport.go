@@ -1,6 +1,12 @@
 package corvo
 
+// This file sends HTTP requests: it chooses the HTTP version and the connection pool, and adds the credential.
+//
+// Calls use HTTP/1.1, which every proxy speaks, unless HTTP/2 is known to work. With TLS, the handshake negotiates the
+// version. Without TLS, the client knows it once a stream has been answered at that address (see streams.go).
+
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,6 +16,9 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -21,88 +30,185 @@ const (
 	sdkVersion = "0.4.0"
 )
 
-// connector sends the requests of the generated clients to the server of their context, with the client's credential.
+// callConnectionsMax limits the HTTP/1.1 connections to one address for calls that are answered at once. Further calls
+// wait for a free connection, so that a burst cannot use up the connections of a proxy.
+const callConnectionsMax = 100
+
+// connector sends each request to the server that its context names.
 type connector struct {
-	o      *clientOptions
-	client *http.Client
-	single *http.Client // opens a connection for each call
-	opened []*http.Transport
+	o     *clientOptions
+	life  context.Context // ends when the client is closed
+	proxy proxySettings
+	calls *http.Transport // for calls that are answered at once
+	waits *http.Transport // for requests that stay open, and for those that must not queue behind others
+	h2c   *http.Transport // HTTP/2 without TLS
+
+	mu     sync.Mutex
+	routes map[string]*route // by URL
 }
 
-func newConnector(o *clientOptions) (*connector, error) {
-	c := &connector{o: o}
-	round, single := o.transport, o.transport
-	if round == nil {
-		config, err := tlsConfig(o.tls)
-		if err != nil {
+// route is what the client has learned about one address.
+type route struct {
+	base *url.URL
+	// mayUseH2C is true if the address has no TLS, and no option or proxy variable rules out HTTP/2.
+	mayUseH2C bool
+	// usesH2C is true while HTTP/2 without TLS is known to work.
+	usesH2C atomic.Bool
+	// streams is nil if streams are ruled out.
+	streams *streamPool
+}
+
+func newConnector(life context.Context, o *clientOptions) (*connector, error) {
+	config, err := tlsConfig(o.tls)
+	if err != nil {
+		return nil, err
+	}
+	c := &connector{o: o, life: life, routes: make(map[string]*route)}
+	if o.roundTripper == nil {
+		if c.proxy, err = proxyFromEnvironment(); err != nil {
 			return nil, err
 		}
-		round, single = c.open(config, true), c.open(config.Clone(), false)
 	}
-	// A redirect could take the API key to another host.
-	keep := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	c.client = &http.Client{Transport: round, CheckRedirect: keep}
-	c.single = &http.Client{Transport: single, CheckRedirect: keep}
+	c.calls, c.waits, c.h2c = c.newTransport(config), c.newTransport(config), c.newTransport(nil)
+	c.calls.MaxConnsPerHost = callConnectionsMax
+	for _, transport := range []*http.Transport{c.calls, c.waits} {
+		transport.Proxy = func(request *http.Request) (*url.URL, error) { return c.proxy.proxyFor(request.URL), nil }
+		transport.Protocols.SetHTTP1(true)
+		transport.Protocols.SetHTTP2(o.transport != TransportHTTP1)
+	}
+	c.h2c.Protocols.SetUnencryptedHTTP2(true)
 	return c, nil
 }
 
-func (c *connector) open(config *tls.Config, reusesConnections bool) http.RoundTripper {
-	plain, secure := newTransport(c.o, nil), newTransport(c.o, config)
-	plain.Protocols.SetUnencryptedHTTP2(true)
-	secure.Protocols.SetHTTP1(true) // a proxy may speak nothing else
-	secure.Protocols.SetHTTP2(true)
-	plain.DisableKeepAlives, secure.DisableKeepAlives = !reusesConnections, !reusesConnections
-	c.opened = append(c.opened, plain, secure)
-	return byScheme{plain: plain, secure: secure}
-}
-
-func newTransport(o *clientOptions, config *tls.Config) *http.Transport {
-	dialer := &net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}
+func (c *connector) newTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         dialer.DialContext,
-		TLSClientConfig:     config,
+		DialContext:         c.dial,
+		TLSClientConfig:     config.Clone(),
 		TLSHandshakeTimeout: 5 * time.Second,
-		IdleConnTimeout:     90 * time.Second,
+		IdleConnTimeout:     45 * time.Second, // HAProxy and nginx close idle connections after 50 s and 75 s
+		MaxIdleConnsPerHost: callConnectionsMax,
 		Protocols:           new(http.Protocols),
-		HTTP2:               &http.HTTP2Config{SendPingTimeout: o.pingAfter, PingTimeout: o.pingTimeout},
+		HTTP2:               &http.HTTP2Config{SendPingTimeout: c.o.pingAfter, PingTimeout: c.o.pingTimeout},
 	}
 }
 
-type byScheme struct{ plain, secure http.RoundTripper }
-
-func (b byScheme) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.URL.Scheme == "https" {
-		return b.secure.RoundTrip(request)
+// dial opens a connection that is closed with the client, even if it is in use.
+func (c *connector) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	// HTTP/1.1 has no PING, so TCP has to notice a host that has gone silent.
+	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 2 * time.Second, Count: 3}
+	dialer := net.Dialer{Timeout: 5 * time.Second, KeepAliveConfig: keepAlive}
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
 	}
-	return b.plain.RoundTrip(request)
+	return ownedConn{conn, context.AfterFunc(c.life, func() { conn.Close() })}, nil
 }
 
-// Do implements connect.HTTPClient.
+type ownedConn struct {
+	net.Conn
+	disown func() bool
+}
+
+func (c ownedConn) Close() error {
+	c.disown()
+	return c.Conn.Close()
+}
+
+// routeTo returns the route to a URL that isBaseURL accepts.
+func (c *connector) routeTo(address string) *route {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.routes[address]
+	if r != nil {
+		return r
+	}
+	r = new(route)
+	if r.base, _ = url.Parse(address); r.base == nil {
+		r.base = new(url.URL) // requests then fail with an error of the transport
+	}
+	if c.o.transport != TransportHTTP1 {
+		r.mayUseH2C = r.base.Scheme == "http" && c.proxy.proxyFor(r.base) == nil
+		if r.mayUseH2C || r.base.Scheme == "https" {
+			r.streams = new(streamPool)
+		}
+	}
+	c.routes[address] = r
+	return r
+}
+
+// Do implements connect.HTTPClient. It follows no redirects, because they could take the API key to another host.
 func (c *connector) Do(request *http.Request) (*http.Response, error) {
 	t, ok := request.Context().Value(targetKey{}).(target)
 	if !ok {
 		return nil, errors.New("the call has no server")
 	}
-	base, err := url.Parse(t.url)
-	if err != nil {
-		return nil, err
-	}
+	r := c.routeTo(t.url)
 	sent := new(http.Request)
 	*sent = *request
 	address := *request.URL
-	address.Scheme, address.Host, address.Path = base.Scheme, base.Host, base.Path+request.URL.Path
+	address.Scheme, address.Host, address.Path = r.base.Scheme, r.base.Host, r.base.Path+request.URL.Path
 	sent.URL = &address
 	sent.Host = ""
 	if err := c.identify(sent, t); err != nil {
 		return nil, err
 	}
-	client := c.client
-	if t.ownConnection {
-		client = c.single
+	response, err := c.roundTrip(sent, t, r)
+	if err != nil && c.life.Err() != nil {
+		return nil, contextError(c.life)
 	}
-	answer, err := client.Do(sent)
-	return answer, withServer(base, err)
+	if err != nil {
+		return nil, withServer(r.base, c.o.hasDefaultURL, err)
+	}
+	// Corvo's own errors are JSON. Connect would report a proxy's 413 as an unknown error, which is retried.
+	if response.StatusCode == http.StatusRequestEntityTooLarge && !strings.Contains(response.Header.Get("Content-Type"), "json") {
+		response.Body.Close()
+		return nil, tooLargeForProxy(request.ContentLength)
+	}
+	return response, nil
+}
+
+func (c *connector) roundTrip(request *http.Request, t target, r *route) (*http.Response, error) {
+	switch {
+	case c.o.roundTripper != nil:
+		return c.o.roundTripper.RoundTrip(request)
+	case t.kind == requestStream && r.base.Scheme == "http":
+		return c.h2c.RoundTrip(request)
+	case t.kind == requestCheck || !r.usesH2C.Load():
+		transport := c.waits
+		if t.kind == requestCall {
+			transport = c.calls
+		}
+		response, err := transport.RoundTrip(request)
+		if !speaksOnlyHTTP2(err) || !r.mayUseH2C || request.GetBody == nil {
+			return response, err
+		}
+		again := *request
+		if again.Body, err = request.GetBody(); err != nil {
+			return nil, err
+		}
+		request = &again
+		r.usesH2C.Store(true)
+	}
+	response, err := c.h2c.RoundTrip(request)
+	if err != nil && request.Context().Err() == nil {
+		// The address may now belong to a proxy without HTTP/2. Older connections may have failed with this one.
+		r.usesH2C.Store(false)
+		c.calls.CloseIdleConnections()
+		c.waits.CloseIdleConnections()
+	}
+	return response, err
+}
+
+// speaksOnlyHTTP2 reports whether the peer has answered an HTTP/1.1 request with a frame of HTTP/2, as nginx does with
+// "listen 80 http2". It has not read the request then.
+func speaksOnlyHTTP2(err error) bool {
+	return err != nil && strings.Contains(err.Error(), `malformed HTTP response "\x00\x00`)
+}
+
+func tooLargeForProxy(bytes int64) *Error {
+	message := fmt.Sprintf("a proxy in front of the server rejected the request of %d bytes as too large (HTTP 413); "+
+		"send less at once, or raise the proxy's limit (client_max_body_size in nginx)", bytes)
+	return &Error{Reason: TooLarge, Code: "resource_exhausted", Message: message}
 }
 
 func (c *connector) identify(request *http.Request, t target) error {
@@ -123,7 +229,7 @@ func (c *connector) identify(request *http.Request, t target) error {
 	if c.o.namespace != "" {
 		header.Set("X-Corvo-Namespace", c.o.namespace)
 	}
-	if t.proxied {
+	if t.forwardFrames {
 		header.Set("X-Corvo-Proxy-Stream", "1")
 	}
 	if t.deadline > 0 {
@@ -137,12 +243,6 @@ func (c *connector) identify(request *http.Request, t target) error {
 		header.Set("Authorization", "Bearer "+token)
 	}
 	return nil
-}
-
-func (c *connector) close() {
-	for _, transport := range c.opened {
-		transport.CloseIdleConnections()
-	}
 }
 
 // tlsConfig adds what the environment names to the caller's configuration.

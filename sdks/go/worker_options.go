@@ -20,6 +20,7 @@ func (set workerOption) applyToWorker(o *workerOptions) { set(o) }
 type workerOptions struct {
 	concurrency     int
 	prefetch        int
+	stuckGrace      time.Duration
 	lease           time.Duration
 	wait            time.Duration
 	strict          bool
@@ -37,6 +38,8 @@ func defaultWorkerOptions() workerOptions {
 	hostname, _ := os.Hostname()
 	return workerOptions{
 		concurrency:     10,
+		prefetch:        adaptivePrefetch,
+		stuckGrace:      30 * time.Second,
 		lease:           time.Minute,
 		wait:            20 * time.Second,
 		shutdownTimeout: 25 * time.Second,
@@ -64,11 +67,23 @@ func WithConcurrency(n int) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.concurrency = n })
 }
 
-// WithPrefetch sets how many jobs are fetched ahead of free handlers, 0 to 10,000. Raise it for jobs of a few
-// milliseconds. Default: 0, so that no job waits here while another worker is idle.
+// WithPrefetch sets a fixed number of jobs that the worker fetches beyond its free slots, 0 to 10,000. They wait in this
+// worker even if another one is idle. 0 turns prefetching off.
+//
+// By default, the worker measures its handlers and fetches ahead only what it can start within 5 ms, at most 100 jobs. It
+// releases such a job if it has not started after 250 ms. Jobs on their last attempt and jobs of a throttled queue are
+// never fetched ahead.
 func WithPrefetch(n int) WorkerOption {
 	mustBeWithin("WithPrefetch", n, 0, 10_000)
 	return workerOption(func(o *workerOptions) { o.prefetch = n })
+}
+
+// WithStuckGrace sets how long a handler may keep its slot after its time limit or the cancellation of its job, 0 to 24h.
+// The worker then gives the slot to another job and reports [EventStuck]. While as many handlers are stuck as the worker
+// has slots, /livez fails. Default: 30s.
+func WithStuckGrace(d time.Duration) WorkerOption {
+	mustBeWithin("WithStuckGrace", d, 0, 24*time.Hour)
+	return workerOption(func(o *workerOptions) { o.stuckGrace = d })
 }
 
 // WithLease sets after which time another worker gets the jobs of a worker that has died, 3s to 24h. The worker renews
@@ -97,8 +112,13 @@ func WithShutdownTimeout(d time.Duration) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.shutdownTimeout = d })
 }
 
-// WithSignals sets whether SIGTERM and SIGINT stop the worker. Another one, at least 1 s later, ends the process as usual.
-// Default: true.
+// WithSignals sets whether SIGTERM and SIGINT shut the worker down. A second signal, at least 1 s later, ends the process
+// at once. Default: true.
+//
+// If Run was called in the main goroutine, it returns and your program carries on. Otherwise the process gets the signal
+// again 1 s after its last worker has drained, so that it ends as it would have without a worker. That does not happen if
+// your program has cancelled Run's context or called Stop by then. If your program handles these signals itself, do one of
+// those, or pass false.
 func WithSignals(on bool) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.signals = on })
 }
@@ -170,6 +190,7 @@ const (
 	EventLeaseLost      WorkerEventType = "lease_lost"      // The job is no longer this worker's. Its context has ended.
 	EventAckRefused     WorkerEventType = "ack_refused"     // The result came too late. Another worker has the job.
 	EventGivenUp        WorkerEventType = "given_up"        // The job still ran when the time to finish was over.
+	EventStuck          WorkerEventType = "stuck"           // The handler has ignored its cancellation and lost its slot.
 	EventOrdered        WorkerEventType = "ordered"         // An operator wants the worker to be quiet or to stop.
 	EventConnectionLost WorkerEventType = "connection_lost" // Something did not reach the server. It is tried again.
 )

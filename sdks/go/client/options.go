@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/bridge"
 )
 
 // EnqueueOption is an option of a job.
@@ -19,8 +20,13 @@ type ChainStep struct {
 	Payload any
 }
 
-// WithPriority sets the priority: "critical", "high" or "normal".
-func WithPriority(priority string) EnqueueOption { return corvo.WithPriority(corvo.Priority(priority)) }
+// WithPriority sets the priority: "critical", "high" or "normal". Anything else is normal.
+func WithPriority(priority string) EnqueueOption {
+	if p := corvo.Priority(priority); p == corvo.Critical || p == corvo.High {
+		return corvo.WithPriority(p)
+	}
+	return corvo.WithPriority(corvo.Normal)
+}
 
 // WithUniqueKey makes the job unique in its queue, for so many seconds after its end.
 func WithUniqueKey(key string, period int) EnqueueOption {
@@ -67,7 +73,7 @@ func WithChain(steps []ChainStep, onFailure, onExit string) EnqueueOption {
 	var chain corvo.Chain
 	for i, step := range steps {
 		if i > 0 { // the first is the job itself
-			chain.Then = append(chain.Then, corvo.To(step.Queue, step.Payload))
+			chain.Then = append(chain.Then, corvo.To(step.Queue, bridge.Lenient(step.Payload)))
 		}
 	}
 	if onFailure != "" {

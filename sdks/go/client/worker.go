@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"corvo.dev/corvo"
@@ -79,6 +82,9 @@ func (w *Worker) Start(ctx context.Context) error {
 	}
 	w.worker = worker
 	w.mu.Unlock()
+	// Corvo v0.3 leaves the rest of the program running after a signal, so the worker must not pass the signal on.
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	return worker.Run(ctx)
 }
 

@@ -54,6 +54,8 @@ func TestWork(t *testing.T) {
 	} {
 		if done := corvotest.Work(t, worker, order{id}); done.Outcome != outcome {
 			t.Errorf("%s: %+v", id, done)
+		} else if (done.Delay == time.Hour) != (id == "snooze") {
+			t.Errorf("%s has the delay %v", id, done.Delay)
 		}
 	}
 	done := corvotest.Work(t, worker, order{"a"}, corvo.WithCheckpoint(map[string]int{"page": 6}))

@@ -16,6 +16,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
 	"corvo.dev/corvo/internal/bridge"
+	"google.golang.org/protobuf/proto"
 )
 
 // Recorder returns a client without a server. It only remembers the jobs that are added: see [Added]. Each gets an ID of
@@ -25,9 +26,12 @@ func Recorder(t testing.TB) *corvo.Client {
 	r := new(recorder)
 	mux := http.NewServeMux()
 	mux.Handle(corvov1connect.NewWorkerServiceHandler(r))
+	const frames = corvov1connect.WorkerServiceStreamLifecycleProcedure
+	mux.Handle(frames, connect.NewUnaryHandler(frames, r.frame))
 	mux.HandleFunc("/", refuse)
 	r.handler = mux
-	client, err := corvo.Connect(corvo.WithURL("http://recorder"), corvo.WithTransport(r), corvo.WithTries(1))
+	client, err := corvo.Connect(corvo.WithURL("http://recorder"), corvo.WithRoundTripper(r), corvo.WithTries(1),
+		corvo.WithTransport(corvo.TransportHTTP1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,10 +93,11 @@ type recorder struct {
 	stepped     *corvov1.StepRequest
 }
 
+var errNoServer = connect.NewError(connect.CodeUnimplemented, errors.New("corvotest.Recorder has no server; use corvotest.Start"))
+
 // refuse answers calls of all other services.
 func refuse(out http.ResponseWriter, request *http.Request) {
-	reason := errors.New("corvotest.Recorder has no server; use corvotest.Start")
-	_ = connect.NewErrorWriter().Write(out, request, connect.NewError(connect.CodeUnimplemented, reason))
+	_ = connect.NewErrorWriter().Write(out, request, errNoServer)
 }
 
 func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -132,6 +137,28 @@ func (r *recorder) Enqueue(
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return connect.NewResponse(&corvov1.EnqueueResponse{JobId: r.add(request.Msg, ""), Status: "pending"}), nil
+}
+
+// frame serves the frames in which a client sends single jobs.
+func (r *recorder) frame(
+	_ context.Context, request *connect.Request[corvov1.LifecycleStreamRequest],
+) (*connect.Response[corvov1.LifecycleStreamResponse], error) {
+	if len(request.Msg.Enqueues) == 0 {
+		return nil, errNoServer
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	response := &corvov1.LifecycleStreamResponse{RequestId: request.Msg.RequestId}
+	for _, item := range request.Msg.Enqueues {
+		job := new(corvov1.EnqueueRequest) // has the same fields
+		encoded, err := proto.Marshal(item)
+		if err := errors.Join(err, proto.Unmarshal(encoded, job)); err != nil {
+			return nil, err
+		}
+		response.EnqueuedJobIds = append(response.EnqueuedJobIds, r.add(job, ""))
+		response.EnqueueOutcomes = append(response.EnqueueOutcomes, corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_PENDING)
+	}
+	return connect.NewResponse(response), nil
 }
 
 // EnqueueBatch implements the service.

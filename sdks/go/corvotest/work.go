@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
+	"time"
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -21,6 +22,8 @@ type Done struct {
 	Outcome string
 	// Err is what the handler returned, after [corvo.WithOnError]. nil for a completed job.
 	Err error
+	// Delay is that of [corvo.Snooze] or [corvo.RetryAfter].
+	Delay time.Duration
 	// Result of the job as JSON. nil: none.
 	Result json.RawMessage
 	// Checkpoints that were stored, in their order, also that of the outcome.
@@ -82,9 +85,9 @@ func (r *recorder) begin(id string) (job *corvov1.FetchBatchJob, before int) {
 func (r *recorder) end(attempt bridge.Attempt, before int) Done {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	done := Done{Outcome: attempt.Outcome, Err: attempt.Err}
+	done := Done{Outcome: attempt.Outcome, Err: attempt.Err, Delay: attempt.Delay}
 	if step := r.stepped; step != nil { // what the handler returned does not count
-		done.Outcome, done.Err, done.Result = "complete", nil, raw(step.ResultJson)
+		done = Done{Outcome: "complete", Result: raw(step.ResultJson)}
 		if step.AgentStatus == "continue" || step.AgentStatus == "hold" {
 			done.Outcome = step.AgentStatus
 		}

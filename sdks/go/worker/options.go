@@ -30,7 +30,7 @@ func WithTokenProvider(token func(context.Context) (string, error)) Option {
 }
 
 // WithHTTPClient takes the transport of an HTTP client. It must support HTTP/2, without TLS for http addresses.
-func WithHTTPClient(client *http.Client) Option { return corvo.WithTransport(client.Transport) }
+func WithHTTPClient(client *http.Client) Option { return corvo.WithRoundTripper(client.Transport) }
 
 // WithProtoJSON changes nothing: messages are binary, which every server reads.
 func WithProtoJSON() Option { return nil }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/bridge"
 )
 
 // Client calls a server.
@@ -67,7 +68,7 @@ func (c *Client) Enqueue(ctx context.Context, queue string, payload any) (string
 	if c.err != nil {
 		return "", c.err
 	}
-	added, err := c.c.Enqueue(ctx, corvo.To(queue, payload))
+	added, err := c.c.Enqueue(ctx, corvo.To(queue, bridge.Lenient(payload)))
 	return added.ID, err
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"sync"
 	"time"
 
 	"corvo.dev/corvo"
@@ -26,6 +27,7 @@ type args struct {
 	Checkpoint   json.RawMessage
 	Usage        usage
 	ExitChain    bool
+	Artifacts    []corvo.Artifact
 	AgentStatus  string
 	HoldReason   string
 	Keep         bool
@@ -42,7 +44,6 @@ type args struct {
 	LeaseSeconds *float64
 	WaitMs       *float64
 	WorkerID     string
-	TimeoutMs    float64
 
 	Max, Rate int
 	WindowMs  float64
@@ -105,11 +106,47 @@ func nothing(do func(ctx context.Context, c *corvo.Client, a args) error) client
 	return func(ctx context.Context, c *corvo.Client, a args) (any, error) { return object{}, do(ctx, c, a) }
 }
 
+// enqueueOne returns the outcome of one job of enqueueEach.
+func enqueueOne(ctx context.Context, c *corvo.Client, job newJob, options []corvo.EnqueueOption) object {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if job.AbortAfterMs != nil {
+		defer time.AfterFunc(ms(*job.AbortAfterMs), cancel).Stop()
+	}
+	if job.TimeoutMs > 0 {
+		ctx, cancel = context.WithTimeout(ctx, ms(job.TimeoutMs))
+		defer cancel()
+	}
+	added, err := c.Enqueue(ctx, payload(job.Queue, job.Payload), options...)
+	if err != nil {
+		return object{"error": errorOf(err)}
+	}
+	return addedOf(added)
+}
+
 var clientVerbs = map[string]clientVerb{
 	"close": nothing(func(_ context.Context, c *corvo.Client, _ args) error { c.Close(); return nil }),
 	"enqueue": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		added, err := c.Enqueue(ctx, payload(a.Queue, a.Payload), a.Options.list()...)
 		return addedOf(added), err
+	},
+	"enqueueEach": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		var list []newJob
+		if err := json.Unmarshal(a.Jobs, &list); err != nil {
+			return nil, err
+		}
+		outcomes := make([]object, len(list))
+		var calls sync.WaitGroup
+		calls.Add(len(list))
+		for i, job := range list {
+			options := job.Options.list()
+			go func() {
+				defer calls.Done()
+				outcomes[i] = enqueueOne(ctx, c, job, options)
+			}()
+		}
+		calls.Wait()
+		return object{"outcomes": outcomes}, nil
 	},
 	"validate": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
 		_, err := c.ValidateOnly().Enqueue(ctx, payload(a.Queue, a.Payload), a.Options.list()...)
@@ -186,7 +223,7 @@ var clientVerbs = map[string]clientVerb{
 	"ack": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		acked, err := c.Ack(ctx, a.ID, corvo.AckOptions{
 			Fence: a.Fence, Result: value(a.Result), Checkpoint: value(a.Checkpoint), Usage: a.Usage.sdk(),
-			ExitChain: a.ExitChain, AgentStatus: a.AgentStatus, HoldReason: a.HoldReason,
+			Artifacts: a.Artifacts, ExitChain: a.ExitChain, AgentStatus: a.AgentStatus, HoldReason: a.HoldReason,
 		}, a.options()...)
 		return clean(object{"state": string(acked.State), "holdReason": acked.HoldReason}), err
 	},

@@ -30,6 +30,7 @@ type driver struct {
 	workers map[string]*corvo.Worker
 	runs    map[string]*run
 	started int
+	working sync.WaitGroup // workers that have not stopped
 }
 
 // errUnsupported: the SDK, or this driver, has no such function.
@@ -52,6 +53,11 @@ func main() {
 		if err := json.Unmarshal(line, &r); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
+		}
+		if r.Verb == "leave" {
+			d.write(object{"id": r.ID, "result": object{}})
+			d.working.Wait()
+			return
 		}
 		go d.answer(r)
 	}
@@ -129,6 +135,8 @@ func errorOf(err error) object {
 		unsupported errUnsupported
 	)
 	switch {
+	case errors.Is(err, context.Canceled):
+		return object{"reason": "ABORTED", "message": err.Error()}
 	case errors.As(err, &refused):
 		return clean(object{
 			"reason": string(refused.Reason), "code": refused.Code, "field": refused.Field, "message": refused.Message,

@@ -46,6 +46,11 @@ type newJob struct {
 	Queue   string
 	Payload json.RawMessage
 	Options jobOptions
+	// Defined has the options of a follow-up's definition.
+	Defined *jobOptions
+	// TimeoutMs and AbortAfterMs are for the jobs of enqueueEach.
+	TimeoutMs    float64
+	AbortAfterMs *float64
 }
 
 type agentLimits struct {
@@ -77,6 +82,8 @@ type jobOptions struct {
 	BatchID             *string
 	DependsOn           []string
 	RequestID           *string
+	IdempotencyKey      *string
+	CallbackURL         *string
 	Agent               *agentLimits
 	Chain               *chainLinks
 
@@ -140,6 +147,8 @@ func (o jobOptions) list() []corvo.EnqueueOption {
 	if len(o.Checkpoint) > 0 {
 		add(corvo.WithCheckpoint(o.Checkpoint))
 	}
+	text(o.IdempotencyKey, corvo.WithIdempotencyKey)
+	text(o.CallbackURL, corvo.WithCallbackURL)
 	text(o.ParentID, corvo.WithParentID)
 	text(o.BatchID, corvo.WithBatchID)
 	if len(o.DependsOn) > 0 {
@@ -159,7 +168,7 @@ func (o jobOptions) list() []corvo.EnqueueOption {
 	if c := o.Chain; c != nil {
 		chain := corvo.Chain{OnFailure: step(c.OnFailure), OnExit: step(c.OnExit)}
 		for _, one := range c.Then {
-			chain.Then = append(chain.Then, payload(one.Queue, one.Payload))
+			chain.Then = append(chain.Then, step(&one))
 		}
 		add(corvo.WithChain(chain))
 	}
@@ -178,7 +187,23 @@ func step(job *newJob) corvo.Payload {
 	if job == nil {
 		return nil
 	}
+	if job.Defined != nil {
+		return defined{*job}
+	}
 	return payload(job.Queue, job.Payload)
+}
+
+// defined is a payload type with options for all its jobs.
+type defined struct{ job newJob }
+
+func (d defined) Queue() string                   { return d.job.Queue }
+func (d defined) Defaults() []corvo.EnqueueOption { return d.job.Defined.list() }
+
+func (d defined) MarshalJSON() ([]byte, error) {
+	if len(d.job.Payload) == 0 {
+		return []byte("{}"), nil
+	}
+	return d.job.Payload, nil
 }
 
 func jobs(list []newJob) []corvo.NewJob {
@@ -254,6 +279,16 @@ func jobOf(j *corvo.JobInfo) object {
 		"leaseExpiresAt": j.LeaseExpiresAt,
 	})
 	o["errors"] = failures
+	if j.CallbackURL != "" {
+		o["callbackUrl"] = j.CallbackURL
+	}
+	var artifacts []object
+	for _, artifact := range j.Artifacts {
+		artifacts = append(artifacts, object{"name": artifact.Name, "url": artifact.URL})
+	}
+	if artifacts != nil {
+		o["artifacts"] = artifacts
+	}
 	if j.ChainID != "" {
 		o["chainStep"] = j.ChainStep
 	}

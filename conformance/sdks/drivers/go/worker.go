@@ -12,6 +12,7 @@ import (
 
 // run is a delivery whose handler waits for the runner.
 type run struct {
+	name     string
 	ctx      context.Context
 	delivery *corvo.Delivery
 	outcome  chan outcome
@@ -22,11 +23,12 @@ const runsKept = 10_000
 
 // workerArgs has the arguments of all verbs of a worker.
 type workerArgs struct {
-	Client, Worker, Run string
-	Options             workerOptions
-	Handlers            []struct {
+	Client, Worker, Run, Queue string
+	Options                    workerOptions
+	Handlers                   []struct {
 		Queue            string
 		HandlerTimeoutMs *float64
+		Echo             bool
 	}
 	Outcome outcome
 	Value   json.RawMessage
@@ -37,11 +39,22 @@ type workerArgs struct {
 type workerOptions struct {
 	Concurrency, Prefetch                   *float64
 	LeaseSeconds, WaitMs, ShutdownTimeoutMs *float64
-	Order, WorkerID, Hostname               *string
+	StuckGraceMs                            *float64
+	Order, WorkerID, Hostname, Health       *string
+	Signals                                 *bool
 }
 
 func (o workerOptions) list() []corvo.WorkerOption {
-	list := []corvo.WorkerOption{corvo.WithSignals(false)}
+	var list []corvo.WorkerOption
+	if o.Signals != nil {
+		list = append(list, corvo.WithSignals(*o.Signals))
+	}
+	if o.StuckGraceMs != nil {
+		list = append(list, corvo.WithStuckGrace(ms(*o.StuckGraceMs)))
+	}
+	if o.Health != nil {
+		list = append(list, corvo.WithHealth(*o.Health))
+	}
 	if o.Concurrency != nil {
 		list = append(list, corvo.WithConcurrency(whole("concurrency", *o.Concurrency)))
 	}
@@ -72,6 +85,7 @@ func (o workerOptions) list() []corvo.WorkerOption {
 type outcome struct {
 	Return json.RawMessage
 	Throw  *string
+	Crash  *string
 	Retry  *struct {
 		AfterMs float64
 		Cause   string
@@ -102,6 +116,8 @@ func (o outcome) end(ctx context.Context, delivery *corvo.Delivery) error {
 	switch {
 	case o.Throw != nil:
 		return errors.New(*o.Throw)
+	case o.Crash != nil:
+		panic(*o.Crash)
 	case o.Retry != nil:
 		return corvo.RetryAfter(ms(o.Retry.AfterMs), errors.New(o.Retry.Cause))
 	case o.Snooze != nil:
@@ -129,16 +145,9 @@ func init() {
 	workerVerbs = map[string]func(d *driver, raw json.RawMessage) (any, error){
 		"connect": (*driver).connect,
 		"work":    withArgs((*driver).work),
-		"stop": withArgs(func(d *driver, a workerArgs) (any, error) {
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			if worker := d.workers[a.Worker]; worker != nil {
-				worker.Stop()
-				return object{}, nil
-			}
-			return nil, fmt.Errorf("there is no worker %q", a.Worker)
-		}),
-		"finish": withRun(func(r *run, a workerArgs) (any, error) { r.outcome <- a.Outcome; return object{}, nil }),
+		"stop":    withWorker(func(_ *driver, worker *corvo.Worker, _ workerArgs) { worker.Stop() }),
+		"handle":  withWorker(func(d *driver, worker *corvo.Worker, a workerArgs) { d.addHandler(worker, a.Worker, a.Queue) }),
+		"finish":  withRun(func(r *run, a workerArgs) (any, error) { r.outcome <- a.Outcome; return object{}, nil }),
 		"checkpoint": withRun(func(r *run, a workerArgs) (any, error) {
 			return object{}, r.delivery.Checkpoint(r.ctx, value(a.Value))
 		}),
@@ -189,6 +198,19 @@ func withArgs(do func(d *driver, a workerArgs) (any, error)) func(d *driver, raw
 	}
 }
 
+func withWorker(do func(d *driver, worker *corvo.Worker, a workerArgs)) func(d *driver, raw json.RawMessage) (any, error) {
+	return withArgs(func(d *driver, a workerArgs) (any, error) {
+		d.mu.Lock()
+		worker := d.workers[a.Worker]
+		d.mu.Unlock()
+		if worker == nil {
+			return nil, fmt.Errorf("there is no worker %q", a.Worker)
+		}
+		do(d, worker, a)
+		return object{}, nil
+	})
+}
+
 func withRun(do func(r *run, a workerArgs) (any, error)) func(d *driver, raw json.RawMessage) (any, error) {
 	return withArgs(func(d *driver, a workerArgs) (any, error) {
 		d.mu.Lock()
@@ -206,6 +228,8 @@ func (d *driver) connect(raw json.RawMessage) (any, error) {
 		Client, URL, APIKey string
 		TimeoutMs           *float64
 		Tries               *float64
+		Transport           *corvo.Transport
+		FollowLeader        *bool
 	}
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return nil, err
@@ -222,6 +246,12 @@ func (d *driver) connect(raw json.RawMessage) (any, error) {
 	}
 	if a.Tries != nil {
 		options = append(options, corvo.WithTries(whole("tries", *a.Tries)))
+	}
+	if a.Transport != nil {
+		options = append(options, corvo.WithTransport(*a.Transport))
+	}
+	if a.FollowLeader != nil {
+		options = append(options, corvo.WithFollowLeader(*a.FollowLeader))
 	}
 	client, err := corvo.Connect(options...)
 	if err != nil {
@@ -254,14 +284,18 @@ func (d *driver) work(a workerArgs) (any, error) {
 		if handler.HandlerTimeoutMs != nil {
 			options = append(options, corvo.WithHandlerTimeout(ms(*handler.HandlerTimeoutMs)))
 		}
-		corvo.HandleQueue(worker, handler.Queue, func(ctx context.Context, job *corvo.Job[any]) error {
-			return d.handle(ctx, a.Worker, job.Delivery)
-		}, options...)
+		if handler.Echo {
+			d.addEchoHandler(worker, a.Worker, handler.Queue, options...)
+		} else {
+			d.addHandler(worker, a.Worker, handler.Queue, options...)
+		}
 	}
 	d.mu.Lock()
 	d.workers[a.Worker] = worker
 	d.mu.Unlock()
+	d.working.Add(1)
 	go func() {
+		defer d.working.Done()
 		line := object{"event": "stopped", "worker": a.Worker}
 		if err := worker.Run(context.Background()); err != nil {
 			line["error"] = errorOf(err)
@@ -271,27 +305,48 @@ func (d *driver) work(a workerArgs) (any, error) {
 	return object{}, nil
 }
 
-// handle reports a delivery and waits for its outcome, also after its context has ended.
-func (d *driver) handle(ctx context.Context, worker string, delivery *corvo.Delivery) error {
+func (d *driver) addHandler(worker *corvo.Worker, name, queue string, options ...corvo.HandlerOption) {
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
+		return d.await(name, d.begin(ctx, name, job.Delivery))
+	}, options...)
+}
+
+func (d *driver) addEchoHandler(worker *corvo.Worker, name, queue string, options ...corvo.HandlerOption) {
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[map[string]any]) error {
+		r := d.begin(ctx, name, job.Delivery)
+		if job.Payload["wait"] == true {
+			return d.await(name, r)
+		}
+		return job.SetResult(job.Payload)
+	}, options...)
+}
+
+// begin reports that a handler has started.
+func (d *driver) begin(ctx context.Context, worker string, delivery *corvo.Delivery) *run {
 	r := &run{ctx: ctx, delivery: delivery, outcome: make(chan outcome, 1)}
 	d.mu.Lock()
 	d.started++
-	name := strconv.Itoa(d.started)
-	d.runs[name] = r
+	r.name = strconv.Itoa(d.started)
+	d.runs[r.name] = r
 	delete(d.runs, strconv.Itoa(d.started-runsKept))
 	d.mu.Unlock()
-	d.write(object{"event": "started", "worker": worker, "run": name, "job": deliveryOf(delivery)})
+	d.write(object{"event": "started", "worker": worker, "run": r.name, "job": deliveryOf(delivery)})
+	return r
+}
+
+// await waits for a run's outcome, also after its context has ended.
+func (d *driver) await(worker string, r *run) error {
 	var o outcome
 	select {
 	case o = <-r.outcome:
-	case <-ctx.Done():
-		reason := object{"event": "cancelled", "worker": worker, "run": name}
+	case <-r.ctx.Done():
+		reason := object{"event": "cancelled", "worker": worker, "run": r.name}
 		var cause *corvo.Error
-		if errors.As(context.Cause(ctx), &cause) {
+		if errors.As(context.Cause(r.ctx), &cause) {
 			reason["reason"] = string(cause.Reason)
 		}
 		d.write(reason)
 		o = <-r.outcome
 	}
-	return o.end(ctx, delivery)
+	return o.end(r.ctx, r.delivery)
 }

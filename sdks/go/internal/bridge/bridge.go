@@ -5,6 +5,7 @@ package bridge
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -15,6 +16,8 @@ type Attempt struct {
 	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "continue" or "hold".
 	Outcome string
 	Err     error
+	// Delay is that of "snooze" and "retry".
+	Delay time.Duration
 	// Ack is what the server would be told of a complete, continued or held job.
 	Ack *corvov1.AckBatchItem
 }
@@ -22,6 +25,8 @@ type Attempt struct {
 var (
 	// Run runs one attempt of a *corvo.Worker, with middleware, time limit and error mapping.
 	Run func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) Attempt
+	// Lenient returns a payload whose invalid UTF-8 is replaced, as in Corvo v0.3. Package corvo would reject it.
+	Lenient func(payload any) any
 	// Request returns the request that Enqueue would send for a corvo.NewJob, or a *corvo.Error.
 	Request func(job any) (*corvov1.EnqueueRequest, error)
 	// Transport returns the transport that a *corvo.Client was given.

@@ -1,0 +1,191 @@
+package corvo
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	optionsv1 "corvo.dev/corvo/gen/go/corvo/options/v1"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+)
+
+// notOffered lists the fields of requests that the SDK leaves out on purpose, under the reason.
+var notOffered = map[string][]string{
+	"the fence identifies the lease": {
+		"AckBatchItem.worker_id", "AckBatchItem.attempt", "AckRequest.worker_id", "AckRequest.attempt",
+		"FailRequest.worker_id", "FailRequest.attempt", "StepRequest.worker_id", "StepRequest.attempt",
+		"ReleaseRequest.worker_id", "ReleaseRequest.attempt", "HeartbeatJobUpdate.worker_id", "HeartbeatJobUpdate.attempt",
+	},
+	"the SDK sets another field with the same meaning": {
+		"EnqueueRequest.expire_after", "EnqueueRequest.retry_base_delay_ms", "EnqueueRequest.retry_max_delay_ms",
+		"EnqueueRequest.chain_id", "EnqueueRequest.chain_step", "EnqueueRequest.chain_config_json", "AckRequest.ack_status",
+		"SetApprovalPolicyRequest.tag_key", "SetApprovalPolicyRequest.tag_value",
+	},
+	"WithNamespace selects the namespace": {"SetBudgetRequest.namespace", "DeleteBudgetRequest.namespace"},
+	"the server does not store it":        {"AckRequest.trace_json", "AckRequest.exit_reason", "HeartbeatJobUpdate.stream_delta"},
+	"it is for the dashboard, the command line or importers": {
+		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
+		"EnqueueRequest.ending",
+	},
+	"the SDK reads the pages itself, or with Search.Jobs": {"ListSchedulesRequest.limit", "GetChildrenRequest.cursor"},
+	"Client.Fetch fetches nothing ahead":                  {"FetchBatchRequest.free_slots"},
+	"the SDK writes the bytes of an EnqueueRequest":       {"LifecycleStreamRequest.enqueues"},
+}
+
+// copiedFrom names the message from which the SDK copies the fields of another one.
+var copiedFrom = map[protoreflect.Name]string{"JobOptions": "EnqueueRequest", "SearchJobsRequest": "SearchFilter"}
+
+// The test reads the SDK's source, because no reflection leads from a function such as WithDelay to the field that it sets.
+func TestEveryOptionOfTheAPICanBeSet(t *testing.T) {
+	set := fieldsThatAreSet(t)
+	excused := make(map[string]bool)
+	for _, fields := range notOffered {
+		for _, field := range fields {
+			excused[field] = true
+		}
+	}
+	unused := maps.Clone(excused)
+	seen := make(map[protoreflect.Name]bool)
+	var check func(message protoreflect.MessageDescriptor)
+	check = func(message protoreflect.MessageDescriptor) {
+		if seen[message.Name()] || message.ParentFile().Package() != "corvo.v1" {
+			return
+		}
+		seen[message.Name()] = true
+		for i := range message.Fields().Len() {
+			field := message.Fields().Get(i)
+			name := string(message.Name()) + "." + string(field.Name())
+			isSet := set[plainName(name)]
+			if source, isCopy := copiedFrom[message.Name()]; isCopy {
+				source += "." + string(field.Name())
+				isSet = isSet || set[plainName(source)] || excused[source]
+			}
+			switch {
+			case excused[name] && !isSet:
+				delete(unused, name)
+			case isSet && field.IsMap() && field.MapValue().Message() != nil:
+				check(field.MapValue().Message())
+			case isSet && !field.IsMap() && field.Message() != nil:
+				check(field.Message())
+			case !isSet && !isSetForAllCalls(field) && !isHidden(field):
+				t.Errorf("the SDK cannot set %s; add an option for it, or list it in notOffered", name)
+			}
+		}
+	}
+	check(new(frame).ProtoReflect().Descriptor())
+	protoregistry.GlobalFiles.RangeFilesByPackage("corvo.v1", func(file protoreflect.FileDescriptor) bool {
+		for i := range file.Services().Len() {
+			for methods, j := file.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
+				if request := methods.Get(j).Input(); set[plainName(string(request.Name()))] {
+					check(request)
+				}
+			}
+		}
+		return true
+	})
+	for name := range unused {
+		t.Errorf("notOffered lists %s, which the SDK sets or the API does not have", name)
+	}
+}
+
+// The SDK sends the bytes of an EnqueueRequest as an item of a frame, and copies its fields into JobOptions.
+func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
+	request := new(corvov1.EnqueueRequest).ProtoReflect().Descriptor().Fields()
+	item := new(corvov1.LifecycleEnqueueItem).ProtoReflect().Descriptor().Fields()
+	options := new(corvov1.JobOptions).ProtoReflect().Descriptor().Fields()
+	for _, pair := range [][2]protoreflect.FieldDescriptors{{request, item}, {options, request}} {
+		for i := range pair[0].Len() {
+			field := pair[0].Get(i)
+			if other := pair[1].ByNumber(field.Number()); other == nil || other.Name() != field.Name() || other.Kind() != field.Kind() {
+				t.Errorf("%s has no counterpart", field.FullName())
+			}
+		}
+	}
+}
+
+// isSetForAllCalls reports whether Client.prepare sets a field.
+func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
+	return slices.Contains([]protoreflect.Name{"request_id", "note", "min_index", "validate_only"}, field.Name())
+}
+
+// isHidden reports whether a field is for the server's own use.
+func isHidden(field protoreflect.FieldDescriptor) bool {
+	return proto.GetExtension(field.Options(), optionsv1.E_Field).(*optionsv1.FieldRules).GetHidden()
+}
+
+// plainName makes the Go and protobuf spellings of a name equal.
+func plainName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+
+// fieldsThatAreSet returns the plain names of the messages that the package creates, and of the fields that it sets in
+// them. An assignment counts for each message that its function names.
+func fieldsThatAreSet(t *testing.T) map[string]bool {
+	files, err := os.ReadDir(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := make(map[string]bool)
+	for _, entry := range files {
+		if !strings.HasSuffix(entry.Name(), ".go") || strings.HasSuffix(entry.Name(), "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), entry.Name(), nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, declaration := range file.Decls {
+			var messages, assigned []string
+			ast.Inspect(declaration, func(node ast.Node) bool {
+				if name := messageName(node); name != "" {
+					messages = append(messages, name)
+					set[plainName(name)] = true
+				}
+				switch node := node.(type) {
+				case *ast.CompositeLit:
+					for _, element := range node.Elts {
+						if pair, ok := element.(*ast.KeyValueExpr); ok {
+							if key, ok := pair.Key.(*ast.Ident); ok {
+								set[plainName(messageName(node.Type)+"."+key.Name)] = true
+							}
+						}
+					}
+				case *ast.AssignStmt:
+					for _, target := range node.Lhs {
+						if field, ok := target.(*ast.SelectorExpr); ok {
+							assigned = append(assigned, field.Sel.Name)
+						}
+					}
+				}
+				return true
+			})
+			for _, message := range messages {
+				for _, field := range assigned {
+					set[plainName(message+"."+field)] = true
+				}
+			}
+		}
+	}
+	return set
+}
+
+// messageName returns the name of the generated type that a node names, or "".
+func messageName(node ast.Node) string {
+	switch node := node.(type) {
+	case *ast.Ident:
+		if node.Name == "frame" {
+			return "LifecycleStreamRequest"
+		}
+	case *ast.SelectorExpr:
+		if pkg, ok := node.X.(*ast.Ident); ok && pkg.Name == "corvov1" {
+			return node.Sel.Name
+		}
+	}
+	return ""
+}

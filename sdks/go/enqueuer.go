@@ -1,0 +1,258 @@
+package corvo
+
+// This file merges concurrent calls of Enqueue into frames, in the way a database groups commits.
+//
+// If no frame is in flight, a caller sends its job at once from its own goroutine. Otherwise it joins a group, which is
+// sent as soon as the frame before it has been answered. Nothing waits for a timer.
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+const (
+	// A group is full when it has this many jobs or bytes.
+	groupJobsMax  = 50
+	groupBytesMax = 64 << 10
+	// A group does not wait for the frames in flight if it is full, or if the last of them was sent longer ago than
+	// slowFrameTime, as happens with a distant server. Even then, no more than enqueueFramesMax frames are in flight.
+	slowFrameTime    = 5 * time.Millisecond
+	enqueueFramesMax = 4
+)
+
+type enqueuer struct {
+	client *Client
+
+	mu sync.Mutex
+	// inFlight counts the frames that are on their first try. A frame that is being retried does not hold up others.
+	inFlight int
+	sentAt   time.Time
+	waiting  []*enqueueGroup // oldest first, and empty while inFlight is 0
+}
+
+// enqueueCall is the job of one caller, and its result.
+type enqueueCall struct {
+	item  []byte // an encoded LifecycleEnqueueItem
+	added Enqueued
+	err   *Error
+}
+
+// enqueueGroup has the calls that share a frame. The enqueuer's mutex guards its fields.
+type enqueueGroup struct {
+	calls []*enqueueCall
+	bytes int
+	done  chan struct{} // is closed when all calls have their results
+
+	// These fields are used once the group has been sent.
+	cancel    context.CancelFunc
+	gaveUp    int // callers that no longer wait
+	lastError *Error
+}
+
+// enqueue adds one job. It retries errors that say that the job was not added, and send retries unknown outcomes.
+func (e *enqueuer) enqueue(ctx context.Context, item []byte) (Enqueued, error) {
+	ctx, cancel := e.client.withTimeLimit(ctx)
+	defer cancel()
+	for try := 1; ; try++ {
+		added, err := e.submit(ctx, &enqueueCall{item: item})
+		if err == nil {
+			return added, nil
+		}
+		if !err.Retryable() || !e.client.awaitRetry(ctx, err, try, e.client.o.tries) {
+			own := *err // other callers may have the same error
+			return Enqueued{}, &own
+		}
+	}
+}
+
+func (e *enqueuer) submit(ctx context.Context, call *enqueueCall) (Enqueued, *Error) {
+	if ctx.Err() != nil {
+		return Enqueued{}, contextError(ctx)
+	}
+	e.mu.Lock()
+	if e.inFlight == 0 {
+		e.inFlight, e.sentAt = 1, time.Now()
+		e.mu.Unlock()
+		if e.sendCounted(ctx, []*enqueueCall{call}, nil) {
+			e.passTurn()
+		}
+		return call.added, call.err
+	}
+	group := e.join(call)
+	if e.takeTurn() {
+		go e.sendWaiting()
+	}
+	e.mu.Unlock()
+	select {
+	case <-group.done:
+		return call.added, call.err
+	case <-ctx.Done():
+		return Enqueued{}, e.giveUp(ctx, group, call)
+	}
+}
+
+// join adds a call to the newest group that waits, or to a new one. The caller holds e.mu.
+func (e *enqueuer) join(call *enqueueCall) *enqueueGroup {
+	var group *enqueueGroup
+	if len(e.waiting) > 0 {
+		group = e.waiting[len(e.waiting)-1]
+	}
+	if group == nil || len(group.calls) == groupJobsMax || group.bytes+len(call.item) > groupBytesMax {
+		group = &enqueueGroup{done: make(chan struct{})}
+		e.waiting = append(e.waiting, group)
+	}
+	group.calls = append(group.calls, call)
+	group.bytes += len(call.item)
+	return group
+}
+
+// giveUp returns the error of a caller whose context has ended. Its job is withdrawn unless it has been sent.
+func (e *enqueuer) giveUp(ctx context.Context, group *enqueueGroup, call *enqueueCall) *Error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if group.cancel == nil {
+		group.calls = slices.DeleteFunc(group.calls, func(other *enqueueCall) bool { return other == call })
+		group.bytes -= len(call.item)
+		e.waiting = slices.DeleteFunc(e.waiting, func(other *enqueueGroup) bool { return len(other.calls) == 0 })
+	} else if group.gaveUp++; group.gaveUp == len(group.calls) {
+		group.cancel()
+	}
+	if group.lastError != nil && group.lastError.OutcomeUnknown() && ctx.Err() == context.DeadlineExceeded {
+		return group.lastError // it says more than a timeout
+	}
+	return contextError(ctx)
+}
+
+// takeTurn reports whether the oldest group may be sent now, and if so counts its frame. The caller holds e.mu.
+func (e *enqueuer) takeTurn() bool {
+	if len(e.waiting) == 0 || e.inFlight == enqueueFramesMax {
+		return false
+	}
+	isFull := len(e.waiting) > 1 || e.waiting[0].bytes >= groupBytesMax
+	if e.inFlight > 0 && !isFull && time.Since(e.sentAt) < slowFrameTime {
+		return false
+	}
+	e.inFlight++
+	e.sentAt = time.Now()
+	return true
+}
+
+// passTurn stops counting a frame, and lets a new goroutine send the next group.
+func (e *enqueuer) passTurn() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.inFlight--
+	if e.takeTurn() {
+		go e.sendWaiting()
+	}
+}
+
+// sendWaiting sends one group after the other. It is started with a turn.
+func (e *enqueuer) sendWaiting() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for len(e.waiting) > 0 {
+		group := e.waiting[0]
+		e.waiting = slices.Delete(e.waiting, 0, 1)
+		ctx, cancel := context.WithCancel(context.Background())
+		group.cancel = cancel
+		e.mu.Unlock()
+		hasTurn := e.sendCounted(ctx, group.calls, group)
+		cancel()
+		close(group.done)
+		runtime.Gosched() // callers that enqueue in a loop join the next group, instead of the first one sending alone
+		e.mu.Lock()
+		if hasTurn {
+			e.inFlight--
+		}
+		if !e.takeTurn() {
+			return
+		}
+	}
+	e.inFlight--
+}
+
+// sendCounted sends calls whose frame is counted as in flight, and reports whether it still is. After a failed try it is
+// not. The group is nil for a caller that sends alone.
+func (e *enqueuer) sendCounted(ctx context.Context, calls []*enqueueCall, group *enqueueGroup) (hasTurn bool) {
+	hasTurn = true
+	e.send(ctx, calls, func(err *Error) {
+		if hasTurn {
+			hasTurn = false
+			e.passTurn()
+		}
+		if group != nil {
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			group.lastError = err
+		}
+	})
+	return hasTurn
+}
+
+// send gives each call its result. A frame whose outcome is unknown is resent unchanged, and one that is rejected for its
+// size or content is halved until the job that causes it is alone.
+func (e *enqueuer) send(ctx context.Context, calls []*enqueueCall, onFailedTry func(*Error)) {
+	f := newFrame()
+	size := 0
+	for _, call := range calls {
+		size += len(call.item) + 4 // with its tag and length
+	}
+	items := make([]byte, 0, size)
+	for _, call := range calls {
+		items = appendField(items, enqueuesField, call.item)
+	}
+	f.ProtoReflect().SetUnknown(items)
+	for try := 1; ; try++ {
+		response, err := e.client.exchange(ctx, f)
+		if err == nil {
+			if setResults(calls, response) {
+				return
+			}
+			err = errIncomplete
+		}
+		onFailedTry(err)
+		mayRetry := err.OutcomeUnknown() || (try > 1 && err.Retryable())
+		if try > 1 { // an earlier try may have added the jobs, so they must not go into another frame
+			unknown := *err
+			unknown.afterUnknown = true
+			err = &unknown
+		}
+		if mayRetry && e.client.awaitRetry(ctx, err, try, e.client.o.tries) {
+			continue
+		}
+		if half := len(calls) / 2; half > 0 && err.rejectsContent() {
+			e.send(ctx, calls[:half], onFailedTry)
+			e.send(ctx, calls[half:], onFailedTry)
+			return
+		}
+		for _, call := range calls {
+			call.added, call.err = Enqueued{}, err
+		}
+		return
+	}
+}
+
+// setResults reports false if the response does not have a result for each call.
+func setResults(calls []*enqueueCall, response *frameResponse) bool {
+	if len(response.EnqueueOutcomes) != len(calls) {
+		return false
+	}
+	ids, errors := response.EnqueuedJobIds, response.EnqueueErrors
+	for i, outcome := range response.EnqueueOutcomes {
+		switch isRefused := outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_REFUSED; {
+		case isRefused && len(errors) > 0:
+			calls[i].err, errors = frameError(errors[0]), errors[1:]
+		case !isRefused && len(ids) > 0:
+			calls[i].added, calls[i].err, ids = enqueued(ids[0], outcome), nil, ids[1:]
+		default:
+			return false
+		}
+	}
+	return true
+}

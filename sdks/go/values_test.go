@@ -1,0 +1,126 @@
+package corvo_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"corvo.dev/corvo"
+)
+
+type tree struct {
+	Name     string
+	Meta     map[string]any
+	Children []*tree
+	Parent   *tree `json:"-"`
+}
+
+func TestValuesArriveUnchanged(t *testing.T) {
+	client, queue := connect(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[tree]) error {
+		job.AddArtifact("report", "s3://reports/1")
+		return job.SetResult(job.Payload)
+	})
+	start(t, worker)
+	sent := tree{Name: "\uFFFD", Children: []*tree{{Meta: map[string]any{"id": json.Number("1234567890123456789")}}}}
+	added, err := client.Enqueue(within(t), corvo.To(queue, sent), corvo.WithPriority(corvo.LowPriority(7)))
+	must(t, err)
+	job, err := client.Finished(within(t), added.ID)
+	must(t, err)
+	var result tree
+	must(t, job.ReadResult(&result))
+	if !reflect.DeepEqual(result, sent) || job.Priority != "7" ||
+		!slices.Equal(job.Artifacts, []corvo.Artifact{{Name: "report", URL: "s3://reports/1"}}) {
+		t.Errorf("%s, %+v", job.Result, job)
+	}
+}
+
+func TestTextThatJSONWouldChangeIsRejected(t *testing.T) {
+	client := connectTo(t, "http://127.0.0.1:1") // no server is there
+	cyclic := &tree{Name: "caf\xe9"}
+	cyclic.Parent = cyclic
+	for _, value := range []any{
+		"caf\xe9", json.RawMessage("{\"a\":\"caf\xe9\"}"), map[string]int{"caf\xe9": 1}, tree{Children: []*tree{cyclic}},
+	} {
+		_, ofEnqueue := client.Enqueue(within(t), corvo.To("q", value))
+		_, ofList := client.EnqueueMany(within(t), corvo.Add(corvo.To("q", value)))
+		for _, err := range []error{ofEnqueue, ofList, new(corvo.Delivery).SetResult(value)} {
+			if !errors.Is(err, corvo.InvalidArgument) || !strings.Contains(err.Error(), "UTF-8") {
+				t.Errorf("%T: %v", value, err)
+			}
+		}
+	}
+	must(t, new(corvo.Delivery).SetResult([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}))
+}
+
+func TestWhatTheClientReturnsSurvivesJSON(t *testing.T) {
+	client, queue := connect(t)
+	ctx, id := within(t), addJob(t, client, queue)
+	job, err := client.Job(ctx, id)
+	must(t, err)
+	events, _, _, err := client.Events(ctx, corvo.EventFilter{JobIDs: []string{id}}, 1)
+	must(t, err)
+	why, err := client.Explain(ctx, id)
+	must(t, err)
+	for _, value := range []any{job, &events[0], why, &corvo.BudgetInfo{Scope: corvo.TagBudget("team", "a b")}} {
+		text, err := json.Marshal(value)
+		must(t, err)
+		back := reflect.New(reflect.TypeOf(value))
+		must(t, json.Unmarshal(text, back.Interface()))
+		if again, _ := json.Marshal(back.Interface()); string(again) != string(text) || strings.Contains(string(text), `"Scope":{}`) {
+			t.Errorf("%s became %s", text, again)
+		}
+	}
+}
+
+// withDefaults is a payload type with options for all its jobs.
+type withDefaults struct {
+	queue   string
+	options []corvo.EnqueueOption
+}
+
+func (w withDefaults) Queue() string                   { return w.queue }
+func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
+
+func TestDefaultsHoldForChainStepsAndBatchCallbacks(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	later := withDefaults{queue + "-later", []corvo.EnqueueOption{corvo.WithMaxAttempts(9), corvo.WithPriority(corvo.High)}}
+	chain := corvo.WithChain(corvo.Chain{Then: []corvo.Payload{later}})
+	_, _, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1), chain)}, later)
+	must(t, err)
+	first, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}})
+	must(t, err)
+	_, err = client.Ack(ctx, first[0].ID, corvo.AckOptions{Fence: first[0].Fence})
+	must(t, err)
+	for range 2 { // the step and the callback
+		fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{later.queue}})
+		must(t, err)
+		if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
+			t.Errorf("%+v, %v", job, err)
+		}
+	}
+	_, err = client.Batches.Create(ctx, withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
+	if refused := new(corvo.Error); !errors.As(err, &refused) || refused.Field != "callback.unique_key" {
+		t.Error(err)
+	}
+}
+
+func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
+	client, queue := connect(t)
+	id := addJob(t, client, queue)
+	if err := client.Delete(within(t), id, corvo.WithNote("why")); !errors.Is(err, corvo.InvalidArgument) {
+		t.Error(err)
+	}
+	_, err := client.Cancel(within(t), id, corvo.WithNote("ordered twice"))
+	must(t, err)
+	events, _, _, err := client.Events(within(t), corvo.EventFilter{JobIDs: []string{id}, Types: []string{"cancelled"}}, 1)
+	if err != nil || len(events) != 1 || events[0].Reason != "ordered twice" {
+		t.Error(events, err)
+	}
+}
