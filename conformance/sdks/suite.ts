@@ -68,8 +68,10 @@ export async function playCases(
   try {
     driver = name in lines ? new RawDriver(name) : await startDriver(name, { log, patch, http1 });
     await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
+    // The Python SDK sends each frame as a request of its own, on a connection that stays open.
+    const hasStreams = !http1 && name !== "python";
     const possible = cases.filter(
-      (one) => (bed.isCluster || !needsCluster(one)) && !(http1 && one.tags.includes("streams")),
+      (one) => (bed.isCluster || !needsCluster(one)) && (hasStreams || !one.tags.includes("streams")),
     );
     return await playAll(possible, driver, bed, log, onWrong);
   } finally {

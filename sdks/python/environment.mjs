@@ -31,7 +31,7 @@ export async function prepare() {
   await exec("python3", ["-m", "venv", folder]);
   const pip = (...words) => exec(python, ["-m", "pip", ...words, "--quiet", "--disable-pip-version-check"]);
   await pip("install", "--no-compile", "-r", requirements);
-  const names = ["grpcio", "h2", "protobuf", "googleapis-common-protos", "typing-extensions"];
+  const names = ["h2", "protobuf", "googleapis-common-protos", "typing-extensions"];
   await pip("download", "-c", requirements, "-d", wheels, ...names);
   writeFileSync(stamp, wanted);
   return python;

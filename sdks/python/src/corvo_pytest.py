@@ -1,4 +1,4 @@
-"""Fixtures for pytest. Outside of the package, because pytest loads it in each run, and the package loads grpc."""
+"""Fixtures for pytest. They are outside of the package, because pytest loads them in each run, and it loads slowly."""
 
 from __future__ import annotations
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import corvo
 from corvo.job_calls import JobCalls
-from corvo.wire import run
+from corvo.threads import run
 
 
 @dataclass

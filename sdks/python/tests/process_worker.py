@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
 
 import corvo
 
@@ -50,6 +51,19 @@ def holds_the_interpreter(task: None) -> None:
 def crashes(task: None) -> None:
     ProcessPoolExecutor(1, _fork).submit(time.sleep, 600)
     os._exit(7)
+
+
+@corvo.job(f"{PREFIX}-orphans", process=True)
+def leaves_an_orphan(crash: bool) -> int:
+    """Returns the ID of a grandchild that has ended, or prints the ID of one that lives and crashes."""
+    orphan = int(subprocess.check_output(["sh", "-c", "sleep 600 >/dev/null & echo $!"]))
+    if crash:
+        print(orphan, flush=True)
+        os._exit(7)
+    os.kill(orphan, signal.SIGKILL)
+    while ") Z " not in Path(f"/proc/{orphan}/stat").read_text():
+        time.sleep(0.01)
+    return orphan
 
 
 @corvo.job(f"{PREFIX}-waits")
@@ -100,9 +114,15 @@ class Telling(corvo.Worker):
 async def main() -> None:
     jobs = [in_thread, in_process, holds_the_interpreter, crashes, waits, asks, outlasts, exits, interrupts]
     async with corvo.connect() as client:
-        await Telling(client, jobs, lease=3, shutdown_timeout=600).run()
+        worker = Telling(client, jobs, lease=3, shutdown_timeout=600).add(leaves_an_orphan)
+        if "SECOND_WORKER" in os.environ:
+            await asyncio.gather(worker.run(), Telling(client, [waits]).run())
+        else:
+            await worker.run()
+    await asyncio.sleep(float(os.environ.get("CLEANUP_SECONDS", "0")))
 
 
 if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell has its background jobs ignore it
+    ctypes.CDLL(None).prctl(36, 1, 0, 0, 0)  # PR_SET_CHILD_SUBREAPER: orphans become its children, as for PID 1
     asyncio.run(main())

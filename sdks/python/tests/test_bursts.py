@@ -1,56 +1,110 @@
-"""An asynchronous client has at most 64 short calls under way."""
+"""Many calls at once on an asynchronous client."""
 
 from __future__ import annotations
 
 import asyncio
-import time
+import threading
+from http import HTTPStatus
 from typing import Any
 
 import pytest
+from fake_server import Code, FakeServer
+from watching import until
 
 import corvo
-from corvo.servers import Servers, Tls
 from corvo.v1 import worker_pb2 as pb
-from corvo.wire import Awaiting
 
 
-class Unanswered(Awaiting):
-    """Notes method and timeout of what it would send. Enqueues wait for `answers`."""
-
-    def __init__(self) -> None:
-        super().__init__(Servers(["http://127.0.0.1:1"], Tls()))
-        self.sent: list[tuple[str, float]] = []
-        self.answers = asyncio.Event()
-
-    async def _answer(self, kind, path, request, response, timeout, metadata) -> Any:
-        self.sent.append((path.rpartition("/")[2], timeout))
-        if path.endswith("Enqueue"):
-            await self.answers.wait()
-
-    def call(self, method: str, timeout: float = 600) -> asyncio.Task[Any]:
-        path = f"/corvo.v1.WorkerService/{method}"
-        return asyncio.create_task(self.unary(path, pb.EnqueueRequest(), pb.EnqueueResponse, timeout, ()))
+def accept(method: str, request: Any) -> Any:
+    """Gives each job its payload as its ID."""
+    if method == "Enqueue":
+        return pb.EnqueueResponse(job_id=request.payload_json)
+    job_ids = [item.payload_json for item in request.enqueues]
+    return pb.LifecycleStreamResponse(
+        enqueued_job_ids=job_ids, enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING] * len(job_ids)
+    )
 
 
-async def burst(wire: Unanswered) -> None:
-    wire.sent, wire.answers = [], asyncio.Event()
-    calls = [wire.call("Enqueue") for _ in range(100)]
+async def enqueue_each(client: corvo.Client, count: int) -> None:
+    added = await asyncio.gather(*(client.enqueue("q", n) for n in range(count)))
+    assert [one.id for one in added] == [str(n) for n in range(count)]
+
+
+def test_concurrent_enqueues_share_a_frame_on_each_event_loop() -> None:
+    methods: list[str] = []
+    server = FakeServer(lambda method, request: methods.append(method) or accept(method, request))
+    with server as url:
+        client = corvo.connect(url)
+        for _ in range(2):  # a client can outlive its event loop
+            with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+                runner.run(enqueue_each(client, 100))
+        client.close()
+    assert sorted(methods) == ["Enqueue"] * 2 + ["StreamLifecycle"] * 2
+    assert len(server.connections) == 2
+
+
+async def test_a_frame_without_a_response_goes_again_unchanged() -> None:
+    frames: list[Any] = []
+
+    def answer(method: str, request: Any) -> Any:
+        if method == "StreamLifecycle":
+            frames.append(request)
+        return Code.UNAVAILABLE if method == "StreamLifecycle" and len(frames) == 1 else accept(method, request)
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client:
+            await enqueue_each(client, 5)
+    assert frames == [frames[0]] * 2
+    assert frames[0].retry_id
+
+
+async def test_jobs_go_alone_if_a_proxy_rejects_their_frame() -> None:
+    def answer(method: str, request: Any) -> Any:
+        return accept(method, request) if method == "Enqueue" else HTTPStatus(413)
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url, tries=1) as client:
+            await enqueue_each(client, 5)
+
+
+async def test_a_job_that_may_succeed_later_is_retried_alone(client: corvo.Client, queue: str) -> None:
+    await client.enqueue(queue, 0)
+    await client.set_depth_limit(queue, 1)
+    patient = client.with_options(tries=1_000, timeout=60)
+    first, full, other = (asyncio.create_task(patient.enqueue(name, 1)) for name in (f"{queue}-a", queue, f"{queue}-b"))
+    await asyncio.gather(first, other)
+    assert not full.done()
+    await client.set_depth_limit(queue, 0)
+    assert (await full).status == "pending"
+    assert (await client.queue(queue)).pending == 2
+
+
+async def test_a_caller_that_leaves_before_its_frame_adds_no_job(client: corvo.Client, queue: str) -> None:
+    calls = [asyncio.create_task(client.enqueue(queue, n)) for n in range(3)]
     await asyncio.sleep(0)
-    waiting_since = time.monotonic()
-    assert len(wire.sent) == 64
-    for method in ("StreamLifecycle", "FetchBatch", "Heartbeat", "Ack", "AckBatch", "Fail", "Release", "Step"):
-        await wire.call(method, 1)
-    with pytest.raises(corvo.CallTimeoutError):
-        await wire.call("GetServerInfo", 0.01)
-    waited = time.monotonic() - waiting_since
-    wire.answers.set()
-    await asyncio.gather(*calls)
-    assert len(wire.sent) == 108
-    assert wire.sent[-1][1] <= 600 - waited
+    calls[1].cancel()
+    await asyncio.gather(calls[0], calls[2])
+    assert sorted(job.payload for job in await client.fetch([queue], count=9)) == [0, 2]
 
 
-def test_short_calls_wait_within_their_timeout_and_those_of_leases_do_not() -> None:
-    wire = Unanswered()
-    for _ in range(2):  # a client can outlive its event loop
-        with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
-            runner.run(burst(wire))
+async def test_calls_wait_for_a_connection_within_their_timeout_but_those_of_leases_do_not() -> None:
+    arrived: list[str] = []
+    answers = threading.Event()
+
+    def answer(method: str, request: Any) -> Any:
+        arrived.append(method)
+        if method == "GetServerInfo":
+            answers.wait(60)
+        return pb.GetServerInfoResponse()  # an empty message fits every method
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url, timeout=60) as client:
+            calls = asyncio.gather(*(client.server_info() for _ in range(50)))
+            await until(lambda: len(arrived) >= 32)
+            await client.release("job_1")
+            await client.fetch(["q"])
+            with pytest.raises(corvo.CallTimeoutError, match="32 other calls"):
+                await client.with_options(timeout=0.01).server_info()
+            assert arrived.count("GetServerInfo") == 32
+            answers.set()
+            await calls

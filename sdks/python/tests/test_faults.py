@@ -1,14 +1,12 @@
 from __future__ import annotations
 
 import asyncio
-import threading
 import time
-from functools import partial
+from http import HTTPStatus
 from itertools import count
 
-import grpc
 import pytest
-from fake_server import FakeServer, only_http_1, refusing
+from fake_server import Code, FakeServer
 from proxy import Proxy
 from real_server import RealServer
 from watching import Events, until
@@ -16,19 +14,14 @@ from watching import Events, until
 import corvo
 from corvo.deliveries import Deliveries
 from corvo.retry import Backoff
-from corvo.servers import Servers
 from corvo.v1 import worker_pb2 as pb
-from corvo.work_calls import refuses_frames
 
 
 async def test_a_silent_connection_loses_no_acknowledgement(
     server: RealServer, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The connection dies while a job is in hand. It is noticed, and everything goes on over another one."""
-    import corvo.servers as servers  # noqa: PLC0415
-
-    quick = {"grpc.keepalive_time_ms": 500, "grpc.http2.ping_timeout_ms": 500}
-    monkeypatch.setattr(servers, "_OPTIONS", tuple({**dict(servers._OPTIONS), **quick}.items()))
+    monkeypatch.setattr("corvo.wire._SILENCE_S", 1)
     events = Events()
     finish = asyncio.Event()
 
@@ -41,7 +34,7 @@ async def test_a_silent_connection_loses_no_acknowledgement(
         Proxy(server.url) as proxy,
         corvo.connect(proxy.url) as client,
         corvo.connect(server.url) as direct,
-        corvo.Worker(client, [waits], on_event=events),
+        corvo.Worker(client, [waits], wait=0.5, on_event=events),
     ):
         first = await direct.enqueue(waits, 1)
         await until(lambda: "started" in events.types())
@@ -64,7 +57,8 @@ async def test_frames_follow_the_leader(server: RealServer, queue: str) -> None:
     def follower(method: str, request: object) -> object:
         if method == "Heartbeat":
             return pb.HeartbeatResponse()
-        return pb.LifecycleStreamResponse(error="NOT_LEADER", leader_addr=server.url)
+        time.sleep(0.01)
+        return pb.LifecycleStreamResponse()
 
     with FakeServer(follower, server.url) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [double]), corvo.connect(server.url) as other:
@@ -78,17 +72,9 @@ async def test_a_blocking_producer_follows_the_leader(server: RealServer, queue:
         await until(lambda: client.enqueue(queue, 1).id != "forwarded")
 
 
-def test_credentials_do_not_leave_tls() -> None:
-    servers = Servers(["https://a:1", "http://b:1"], corvo.Tls())
-    servers.redirect_frames("https://a:1", "http://b:1", ())
-    assert (servers.current, servers.frame_metadata) == ("https://a:1", (("x-corvo-proxy-stream", "1"),))
-
-
-@pytest.mark.parametrize(
-    ("last", "unknown"), [(grpc.StatusCode.UNAUTHENTICATED, True), (grpc.StatusCode.NOT_FOUND, False)]
-)
-async def test_a_refusal_does_not_hide_that_an_earlier_try_had_no_answer(last: grpc.StatusCode, unknown: bool) -> None:
-    answers = iter([grpc.StatusCode.UNAVAILABLE, last])
+@pytest.mark.parametrize(("last", "unknown"), [(Code.UNAUTHENTICATED, True), (Code.NOT_FOUND, False)])
+async def test_a_refusal_does_not_hide_that_an_earlier_try_had_no_answer(last: Code, unknown: bool) -> None:
+    answers = iter([Code.UNAVAILABLE, last])
     with FakeServer(lambda *_: next(answers)) as url:
         async with corvo.connect(url) as client:
             with pytest.raises(corvo.CorvoError) as raised:
@@ -109,13 +95,13 @@ async def test_a_404_of_a_proxy_is_an_outage(server: RealServer, queue: str) -> 
     async def double(task: int) -> int:
         return task * 2
 
-    async with (
-        refusing(404) as url,
-        corvo.connect(server.url) as client,
-        corvo.connect(f"{url},{server.url}") as lost,
-        corvo.Worker(lost, [double]),
-    ):
-        assert await client.call(double, 2, timeout=60) == 4
+    with FakeServer(lambda *_: HTTPStatus.NOT_FOUND) as url:
+        async with (
+            corvo.connect(server.url) as client,
+            corvo.connect(f"{url},{server.url}") as lost,
+            corvo.Worker(lost, [double]),
+        ):
+            assert await client.call(double, 2, timeout=60) == 4
 
 
 async def test_a_full_worker_fetches_nothing(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -148,7 +134,7 @@ async def test_a_full_worker_fetches_nothing(queue: str, monkeypatch: pytest.Mon
         finished.append(task)
 
     with FakeServer(answer) as url:
-        async with corvo.connect(url) as client, corvo.Worker(client, [slow], concurrency=1):
+        async with corvo.connect(url) as client, corvo.Worker(client, [slow], concurrency=1, prefetch=0):
             await until(lambda: len(finished) >= 5)
     assert most == 1
 
@@ -165,7 +151,7 @@ async def test_a_refused_frame_fails_its_jobs(queue: str) -> None:
             failed.append(request.job_id)
             return pb.FailResponse(status="dead")
         if request.acks:
-            return grpc.StatusCode.INVALID_ARGUMENT
+            return Code.INVALID_ARGUMENT
         jobs = [pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1", fence=1)]
         return pb.LifecycleStreamResponse(jobs=[] if next(frames) else jobs)
 
@@ -201,7 +187,7 @@ async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
         seen = acks if request.acks else fetches
         seen.append(request.retry_id)
         if len(seen) == 1:
-            return grpc.StatusCode.UNAVAILABLE
+            return Code.UNAVAILABLE
         if request.acks:
             return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
         jobs = [pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1", fence=1)] if len(seen) == 2 else []
@@ -224,7 +210,7 @@ async def test_a_fetch_is_tried_twelve_times_within_a_lease(queue: str, monkeypa
     waits: list[float | None] = []
 
     def answer(method: str, request) -> object:
-        return pb.HeartbeatResponse() if method == "Heartbeat" else grpc.StatusCode.UNAVAILABLE
+        return pb.HeartbeatResponse() if method == "Heartbeat" else Code.UNAVAILABLE
 
     def note(event: corvo.WorkerEvent) -> None:
         if event.detail == "fetch":
@@ -239,86 +225,69 @@ async def test_a_fetch_is_tried_twelve_times_within_a_lease(queue: str, monkeypa
     assert waits[0] == 0.25
 
 
-async def test_calls_do_the_work_where_a_proxy_refuses_frames(queue: str) -> None:
-    """A call whose answer was lost goes again with the same ID."""
-    frames: list[object] = []
-    fetches: list[str] = []
-    acks: list[tuple[str, int, str]] = []
+async def test_one_frame_acknowledges_a_job_and_fetches_the_next(queue: str) -> None:
+    frames: list[tuple[list[str], int, int, bool]] = []
 
     def answer(method: str, request) -> object:
         if method == "Heartbeat":
             return pb.HeartbeatResponse()
-        if method == "StreamLifecycle":
-            frames.append(request)
-            return grpc.StatusCode.UNIMPLEMENTED
-        if method == "AckBatch":
-            acks.extend((item.job_id, item.fence, item.result_json) for item in request.items)
-            return pb.AckBatchResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
-        fetches.append(request.request_id)
-        if len(fetches) == 1:
-            return grpc.StatusCode.UNAVAILABLE
-        jobs = [pb.FetchBatchJob(job_id="job_1", queue=request.queues[0], payload_json="2", fence=7)]
-        return pb.FetchBatchResponse(jobs=jobs if len(fetches) == 2 else [])
+        frames.append(
+            ([ack.job_id for ack in request.acks], request.fetch_count, request.free_slots, request.wait_ms > 0)
+        )
+        jobs = [pb.FetchBatchJob(job_id=f"job_{len(frames)}", queue=queue, payload_json="1", fence=1)]
+        outcomes = [pb.ACK_OUTCOME_ACKED] * len(request.acks)
+        return pb.LifecycleStreamResponse(jobs=jobs if len(frames) == 1 else [], outcomes=outcomes)
 
     @corvo.job(queue)
-    async def double(task: int) -> int:
-        return task * 2
+    async def brief(task: int) -> None:
+        await until(lambda: not worker._jobs.frames.is_fetching)
 
-    events = Events()
     with FakeServer(answer) as url:
-        async with corvo.connect(url) as client, corvo.Worker(client, [double], on_event=events):
-            await until(lambda: "acked" in events.types())
-    assert acks == [("job_1", 7, "4")]
-    assert fetches[0] == fetches[1] != ""
-    assert len(frames) == 2  # one to fetch, one to acknowledge
+        async with corvo.connect(url) as client, corvo.Worker(client, [brief], concurrency=1, prefetch=0) as worker:
+            await until(lambda: len(frames) >= 3)
+    assert frames[:3] == [([], 1, 1, True), (["job_1"], 1, 1, False), ([], 1, 1, True)]
 
 
-@pytest.mark.parametrize("blocking", [False, True])
-async def test_fetch_uses_a_unary_call_where_a_proxy_refuses_frames(queue: str, blocking: bool) -> None:
-    """The first answer never comes. The call ends with its wait, and goes again with the same ID."""
-    fetches: list[pb.FetchBatchRequest] = []
-    over = threading.Event()
+async def test_a_frame_that_is_too_large_is_split_until_the_cause_fails_alone(queue: str) -> None:
+    acked: list[str] = []
+    failed: list[tuple[str, str]] = []
+    rejected: list[bytes] = []
+    fetches = count()
 
     def answer(method: str, request) -> object:
-        if method == "StreamLifecycle":
-            return grpc.StatusCode.UNIMPLEMENTED
-        fetches.append(request)
-        if len(fetches) == 1:
-            over.wait()
-        return pb.FetchBatchResponse(jobs=[pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="2", fence=7)])
+        if request.ByteSize() > 1_000:
+            rejected.append(request.SerializeToString())
+            return HTTPStatus(413)
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        if method == "Fail":
+            failed.append((request.job_id, request.error))
+            return pb.FailResponse(status="dead")
+        if request.acks:
+            acked.extend(ack.job_id for ack in request.acks)
+            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
+        if next(fetches):
+            return Code.UNAVAILABLE
+        sizes = enumerate((400, 400, 2_000, 400, -1))
+        return pb.LifecycleStreamResponse(
+            jobs=[pb.FetchBatchJob(job_id=f"job_{n}", queue=queue, payload_json=str(size)) for n, size in sizes]
+        )
+
+    @corvo.job(queue)
+    async def fill(size: int) -> str:
+        assert size > 0, "long" * 500
+        return "x" * size
 
     with FakeServer(answer) as url:
-        try:
-            if blocking:
-                with corvo.connect_sync(url) as sync_client:
-                    jobs = sync_client.fetch([queue], count=5, lease=9, wait=0)
-            else:
-                async with corvo.connect(url) as client:
-                    jobs = await client.fetch([queue], count=5, lease=9, wait=0)
-        finally:
-            over.set()
-    assert [(job.id, job.payload, job.fence) for job in jobs] == [("job_1", 2, 7)]
-    assert (fetches[0].queues, fetches[0].count, fetches[0].lease_duration) == ([queue], 5, 9)
-    assert fetches[0].request_id == fetches[1].request_id != ""
+        async with corvo.connect(url) as client, corvo.Worker(client, [fill]):
+            await until(lambda: len(failed) == 2)
+    assert acked == ["job_0", "job_1", "job_3"]
+    assert "too large" in dict(failed)["job_2"]
+    assert dict(failed)["job_4"] == "long" * 50
+    assert len(set(rejected)) == len(rejected)
 
 
 async def test_a_refused_connection_says_how_to_get_a_server() -> None:
     async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
         with pytest.raises(corvo.UnavailableError, match=r"at http://127.0.0.1:1\..*corvo dev.*CORVO_SERVER"):
             await client.enqueue("q", 1)
-
-
-@pytest.mark.parametrize("proxy", [only_http_1, partial(refusing, 200)], ids=["HTTP/1.1", "no trailers"])
-async def test_a_proxy_that_cannot_pass_on_grpc_is_named(proxy) -> None:
-    """Both are what nginx does with `proxy_pass`, without and with `http2 on`."""
-    async with proxy() as url, corvo.connect(url, tries=1) as client:
-        with pytest.raises(corvo.UnavailableError, match=f"{url} does not pass on gRPC.*grpc_pass"):
-            await client.enqueue("q", 1)
-
-
-async def test_a_proxy_that_passes_frames_on_over_http_1_is_noticed(queue: str) -> None:
-    """The server answers them with the status 505."""
-    async with refusing(505) as url, corvo.connect(url, tries=1) as client:
-        with pytest.raises(corvo.CorvoError) as refused:
-            await client.fetch([queue])
-    assert refuses_frames(refused.value)

@@ -5,9 +5,8 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-import grpc
 import pytest
-from fake_server import FakeServer
+from fake_server import Code, FakeServer
 from watching import Events, until
 
 import corvo
@@ -38,9 +37,6 @@ class Backlog:
             return pb.HeartbeatResponse()
         if method == "Fail":
             return self._heard(request.request_id) or pb.FailResponse(status="retrying")
-        if request.acks:
-            acked = pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
-            return self._heard(request.retry_id) or acked
         numbers = range(self._granted, min(self._granted + request.fetch_count, self._jobs))
         self._granted += len(numbers)
         if self._granted >= self._bound:
@@ -50,31 +46,64 @@ class Backlog:
         jobs = [pb.FetchBatchJob(job_id=f"job_{n}", queue="q", payload_json="1", fence=n + 1) for n in numbers]
         return pb.LifecycleStreamResponse(jobs=jobs)
 
-    def _heard(self, request_id: str) -> grpc.StatusCode | None:
+    def _heard(self, request_id: str) -> Code | None:
         assert self._reached.wait(20)
         self._refusals[request_id] = self._refusals.get(request_id, 0) + 1
         if self.granted_before_an_end == 0 and self._refusals[request_id] <= 3:
-            return grpc.StatusCode.UNAVAILABLE
+            return Code.UNAVAILABLE
         self.granted_before_an_end = self.granted_before_an_end or self._granted
         return None
 
 
-@pytest.mark.parametrize(
-    ("bound", "jobs", "concurrency", "size"),
-    [(2_000, 2_500, 100, 1), (256, 270, 1, 2**18 - 2)],
-    ids=["2,000", "64 MiB"],
-)
-async def test_unacknowledged_results_stop_fetches(bound: int, jobs: int, concurrency: int, size: int) -> None:
-    backlog, events = Backlog(jobs, bound), Events()
+async def test_nothing_is_fetched_while_results_wait_for_a_frame() -> None:
+    """Each frame holds two of these results, so a worker that fetched with every frame would pile them up."""
+    granted = acked = most = 0
+
+    def answer(method: str, request: Any) -> object:
+        nonlocal granted, acked, most
+        if method != "StreamLifecycle":
+            return pb.HeartbeatResponse()
+        assert request.ByteSize() < 2**20
+        numbers = range(granted, min(60, granted + request.fetch_count))
+        granted, acked = granted + len(numbers), acked + len(request.acks)
+        most = max(most, granted - acked)
+        jobs = [pb.FetchBatchJob(job_id=f"job_{n}", queue="q", payload_json="1", fence=n + 1) for n in numbers]
+        return pb.LifecycleStreamResponse(jobs=jobs, outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
 
     @corvo.job("q")
     async def fill(task: int) -> str:
-        return "x" * size
+        return "x" * (2**18 - 2)
 
-    with FakeServer(backlog) as url, backlog:
-        async with corvo.connect(url) as client, corvo.Worker(client, [fill], concurrency=concurrency, on_event=events):
-            await until(lambda: events.types().count("acked") == jobs)
-    assert bound <= backlog.granted_before_an_end < bound + concurrency
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [fill], concurrency=10, prefetch=0):
+            await until(lambda: acked == 60)
+    assert most <= 20
+
+
+async def test_a_job_that_must_start_now_goes_first_or_back_and_ends_prefetching() -> None:
+    started: list[str] = []
+    released: list[tuple[str, bool]] = []
+    counts: list[int] = []
+
+    def answer(method: str, request: Any) -> object:
+        if method == "Release":
+            released.append((request.job_id, request.unstarted))
+        if method != "StreamLifecycle":
+            return pb.HeartbeatResponse()
+        counts.append(request.fetch_count)
+        names = ("plain", "urgent", "urgent too") if len(counts) == 1 else ()
+        jobs = [pb.FetchBatchJob(job_id=name, queue="q", start_now=name != "plain") for name in names]
+        return pb.LifecycleStreamResponse(jobs=jobs, outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
+
+    @corvo.job("q")
+    async def note(task: Any, job: corvo.Job[Any]) -> None:
+        started.append(job.id)
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [note], concurrency=1, prefetch=5):
+            await until(lambda: len(started) == 2 and len(counts) > 3)
+    assert (started, released) == (["urgent", "plain"], [("urgent too", True)])
+    assert (counts[0], max(counts[1:])) == (6, 1)
 
 
 async def test_unreported_failures_stop_fetches(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -86,7 +115,10 @@ async def test_unreported_failures_stop_fetches(monkeypatch: pytest.MonkeyPatch)
         raise ValueError(task)
 
     with FakeServer(backlog) as url, backlog:
-        async with corvo.connect(url) as client, corvo.Worker(client, [broken], concurrency=1, on_event=events):
+        async with (
+            corvo.connect(url) as client,
+            corvo.Worker(client, [broken], concurrency=1, prefetch=0, on_event=events),
+        ):
             await until(lambda: events.types().count("failed") == 6)
     assert backlog.granted_before_an_end == 3
 
@@ -101,6 +133,6 @@ async def test_the_order_of_queues(client: corvo.Client, queue: str, order: Any,
     for name in "aaazzz":
         await client.enqueue(queue + name, name)
     jobs = [corvo.job(queue + name)(note) for name in "za"]
-    async with corvo.Worker(client, jobs, concurrency=1, order=order):
+    async with corvo.Worker(client, jobs, concurrency=1, prefetch=0, order=order):
         await until(lambda: len(handled) == 6)
     assert "".join(handled) == wanted

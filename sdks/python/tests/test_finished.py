@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import threading
 from collections.abc import Callable
-from types import SimpleNamespace
 from typing import Any
 
-import grpc
 import pytest
-from fake_server import FakeServer
+from fake_server import Code, FakeServer
 from real_server import RealServer
 from scale import scaled
 from watching import until
@@ -159,19 +156,8 @@ async def test_callers_poll_if_events_are_refused(
         assert (await asyncio.wait_for(client.finished(added.id), 60)).state == "cancelled"
 
 
-async def test_callers_poll_under_gevent(client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "gevent.monkey", SimpleNamespace(is_module_patched=lambda _: True))
-    monkeypatch.setattr(finished, "_POLL_S", 0.01)
-    added = await client.enqueue(queue, 1)
-    waiting = asyncio.create_task(client.finished(added.id, timeout=60))
-    await until(lambda: any(one.queue for one in client._endings._waiters.get(added.id, ())))
-    assert not client._endings._watcher
-    await client.cancel(added.id)
-    assert (await waiting).state == "cancelled"
-
-
 async def test_exhaustion_without_a_detail_is_a_broken_connection() -> None:
-    with FakeServer(lambda *_: grpc.StatusCode.RESOURCE_EXHAUSTED) as url:
+    with FakeServer(lambda *_: Code.RESOURCE_EXHAUSTED) as url:
         async with corvo.connect(url, tries=1) as client:
             with pytest.raises(corvo.UnavailableError) as raised:
                 await client.enqueue("q", 1)

@@ -2,10 +2,12 @@ from __future__ import annotations
 
 import sys
 from dataclasses import dataclass, field
-from datetime import date
+from datetime import date, datetime
 from typing import Any, Literal, NotRequired, TypedDict
+from zoneinfo import ZoneInfo
 
 import pytest
+from pydantic import BaseModel, Field, SecretStr, field_serializer
 
 import corvo
 from corvo.payload import Codec
@@ -116,3 +118,92 @@ def test_steps_of_a_chain_may_lack_what_the_server_adds() -> None:
 
     step = corvo.Step(corvo.define_job("next", Next), {})
     assert corvo.add("first", 1, chain=corvo.Chain([step]))._request.chain.steps[1].payload_json == "{}"
+
+
+def test_steps_and_callbacks_are_checked_against_their_definitions() -> None:
+    typed, unique = corvo.define_job("typed", Address), corvo.define_job("unique", unique_key="k")
+    with pytest.raises(ValueError, match=r"payload\.city is missing"):
+        corvo.add("first", 1, chain=corvo.Chain([corvo.Step(typed, {})]))
+    with pytest.raises(ValueError, match=r"payload\.city is missing"):
+        recorder().sync.enqueue_batch([], corvo.Callback(typed, {}))
+    with pytest.raises(ValueError, match="'unique' has unique_key, which a chain step or a callback cannot have"):
+        corvo.add("first", 1, chain=corvo.Chain([corvo.Step(unique)]))
+
+
+@dataclass
+class Folder:
+    files: list[File]
+
+
+@dataclass
+class File:
+    content: Folder | None
+
+
+def test_recursive_types_work() -> None:
+    @dataclass
+    class Tree:
+        children: list[Tree]
+
+    for value in (Tree([Tree([Tree([])])]), Folder([File(Folder([File(None)]))])):
+        codec: Codec[Any] = Codec(type(value), "payload")
+        assert codec.decode(codec.checked(value)) == value
+    with pytest.raises(ValueError, match=r"children\[0\]\.children is missing"):
+        Codec(Tree, "payload").decode('{"children": [{}]}')
+
+
+class Login(BaseModel):
+    password: SecretStr
+
+
+class Revealed(Login):
+    @field_serializer("password", when_used="json")
+    def reveal(self, password: SecretStr) -> str:
+        return password.get_secret_value()
+
+
+class Loose(BaseModel):
+    anything: Any = None
+    at: datetime | None = None
+    hidden: int = Field(0, exclude=True)
+
+
+class Wider(Loose):
+    more: int = 1
+
+
+@pytest.mark.parametrize(
+    ("declared", "payload", "message"),
+    [
+        (Login, Login(password="x"), r"payload\.password is a secret"),
+        (Any, {"logins": [Login(password="x")]}, r"Login\.password is a secret"),
+        (Loose, Loose(anything=[date(2026, 1, 2)]), r"payload\.anything\[0\] would change from datetime\.date"),
+        (Loose, Loose(anything=float("nan")), "would change from nan to None"),
+        (Loose, Loose(hidden=1), r"payload\.hidden would change from 1 to 0"),
+        (Loose, Wider(), r"payload\.more would not arrive"),
+        (Options, {"fast": True, "levle": 1}, r"payload\.levle would not arrive"),
+        (Any, {"a": [{1: "x"}]}, r"payload\.a\[0\] has the key 1"),
+    ],
+)
+def test_a_value_that_would_change_is_rejected(declared: Any, payload: Any, message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        corvo.add(corvo.define_job("q", declared), payload)
+
+
+@pytest.mark.parametrize(
+    ("declared", "payload"),
+    [
+        (Revealed, Revealed(password="x")),
+        (Loose, Loose(anything={"id": 1234567890123456789, "stars": "*" * 10})),
+        (float, 2**60 + 1),
+        (dict[int, date], {1: date(2026, 1, 2)}),
+    ],
+)
+def test_a_value_arrives_unchanged(declared: Any, payload: Any) -> None:
+    codec: Codec[Any] = Codec(declared, "payload")
+    assert codec.decode(codec.checked(payload)) == payload
+
+
+def test_a_time_in_a_repeated_hour_is_accepted() -> None:
+    at = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Madrid"), fold=1)
+    assert "02:30:00+01:00" in Codec(Loose, "payload").checked(Loose(at=at))

@@ -20,6 +20,8 @@ def node(name: str, delay: float = 0.0) -> FakeServer:
     """Its jobs get its name as their ID, after the delay."""
 
     def answer(method: str, _: Any) -> Any:
+        if method == "StreamLifecycle":
+            return pb.LifecycleStreamResponse(enqueued_job_ids=[name], enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING])
         if method != "Enqueue":
             return pb.GetServerInfoResponse()
         time.sleep(delay)
@@ -30,7 +32,7 @@ def node(name: str, delay: float = 0.0) -> FakeServer:
 
 @pytest.fixture
 def cut_off() -> Iterator[str]:
-    """The URL of a node that answers PINGs, but serves nothing."""
+    """The URL of a node that accepts connections, but serves nothing."""
     over = threading.Event()
     with FakeServer(lambda *_: over.wait() and pb.GetServerInfoResponse()) as url:
         yield url

@@ -31,7 +31,7 @@ async def test_work_with_a_blocking_handler_and_rules() -> None:
     snoozed = await work(page, 1)
     assert (snoozed.outcome, snoozed.checkpoints) == ("snooze", [1])
     assert isinstance(snoozed.error, corvo.Snooze)
-    assert snoozed.error.delay == 5
+    assert snoozed.error.delay == snoozed.delay == 5
     failed = await work(page, 0)
     assert failed.outcome == "fail"
     assert isinstance(failed.error, LookupError)
@@ -68,3 +68,11 @@ async def test_a_recorder_remembers_jobs() -> None:
     assert client.added[0].options == {"delay_ms": 60_000}
     with pytest.raises(corvo.CorvoError, match="GetJob needs a server"):
         await client.job(added.id)
+
+
+def test_a_recorder_stands_in_for_a_synchronous_client() -> None:
+    with recorder() as client:
+        assert client.enqueue("mails", 1).id == "job_1"
+        assert [one.id for one in client.enqueue_many([corvo.add("mails", 2)])] == ["job_2"]
+        assert client.sync.enqueue("mails", 3) == corvo.Enqueued("job_3", "pending")
+    assert [job.payload for job in client.added] == [1, 2, 3]

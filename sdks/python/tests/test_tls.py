@@ -59,16 +59,14 @@ def test_a_blocking_client_with_certificates_of_the_environment(
 
 
 @pytest.mark.parametrize("scheme", ["https", "HTTPS"])
-async def test_credentials_stay_on_tls(url: str, files: Path, scheme: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_credentials_stay_on_tls(url: str, files: Path, scheme: str) -> None:
     """Also if a server names a leader without TLS. The server of this test answers nothing else."""
     given = tls(files, ca="server.pem", cert="client.pem", key="client.key")
     async with corvo.connect(url.replace("https", scheme), tls=given, tries=1) as client:
         servers = client._connection.servers
         assert servers
-        probed: list[object] = []
-        monkeypatch.setattr("corvo.servers.probe_leader", lambda *given: probed.append(given))
-        servers.redirect_frames(servers.current, "http://127.0.0.1:1", ())
-        assert probed == []
+        assert not servers._may_follow(servers.current().url, "http://127.0.0.1:1")
+        assert servers._may_follow(servers.current().url, "https://127.0.0.1:1")
         assert await client.server_version()
 
 

@@ -1,6 +1,8 @@
 from __future__ import annotations
 
 import asyncio
+import json
+import pickle
 import threading
 import time
 from collections.abc import Iterator
@@ -9,9 +11,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
-import grpc
 import pytest
-from fake_server import FakeServer
+from fake_server import Code, FakeServer
 from watching import Events, until
 
 import corvo
@@ -43,6 +44,9 @@ async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Cl
 
     async with corvo.Worker(client, [resize, blocking], lifespan=lifespan):
         assert await client.call(resize, Resize("cat"), timeout=60) == Resize("CAT", 128)
+        typed = await client.enqueue(resize, Resize("cat"))
+        assert (await client.finished(typed.id, resize, timeout=60)).result == Resize("CAT", 128)
+        assert (await client.finished(typed.id)).result == {"image": "CAT", "width": 128}
         added = await client.enqueue(blocking, Resize("dog", 3))
         job = await client.finished(added.id, timeout=60)
         assert job.result == f"{added.id} 3 shared"
@@ -244,6 +248,40 @@ async def test_a_handler_goes_on_after_the_step_that_ended_its_job(
     assert events.by_delivery() == [["started", "acked"]]
 
 
+async def test_a_stuck_thread_loses_its_slot(client: corvo.Client, queue: str) -> None:
+    events, over = Events(), threading.Event()
+
+    @corvo.job(queue, max_attempts=1, handler_timeout=0.05)
+    def hangs(task: None) -> None:
+        over.wait(60)
+
+    async with corvo.Worker(client, [hangs], concurrency=1, stuck_grace=0.05, on_event=events):
+        await client.enqueue_many([corvo.add(hangs, None)] * 2)
+        await until(lambda: events.types().count("stuck") == 2)
+        over.set()
+    assert [sorted(types) for types in events.by_delivery()] == [["failed", "started", "stuck"]] * 2
+
+
+async def test_everything_that_the_client_returns_can_be_serialized(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, priority="7", max_attempts=1)
+    async def renders(fails: bool) -> corvo.Outcome:
+        return corvo.Discard("no") if fails else corvo.Done({"n": 2**70}, artifacts=[corvo.Artifact("a", "data:,b")])
+
+    async with corvo.Worker(client, [renders]):
+        job = await client.finished((await client.enqueue(renders, False)).id, timeout=60)
+        with pytest.raises(corvo.JobFailedError) as failed:
+            await client.call(renders, True, timeout=60)
+    added = await client.enqueue(queue, 1)
+    others = [added, await client.explain(added.id), await client.fetch([queue]), await client.queue(queue)]
+    others += [await client.events(queues=[queue]), await client.workers(), await client.status()]
+    plain = json.loads(json.dumps(corvo.jsonable([job, *others])))
+    wanted = {"priority": "7", "payload": False, "result": {"n": 2**70}, "artifacts": [{"name": "a", "url": "data:,b"}]}
+    assert wanted.items() <= plain[0].items()
+    assert plain[3][0]["payload"] == 1
+    copies = pickle.loads(pickle.dumps([job, failed.value, *others]))
+    assert (copies[0], copies[1].job, str(copies[1])) == (job, failed.value.job, str(failed.value))
+
+
 async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def slow(task: None, job: corvo.Job[None]) -> None:
@@ -367,7 +405,7 @@ async def test_a_job_that_comes_again_ends_its_earlier_attempt(queue: str) -> No
         if method == "StreamLifecycle":
             if request.acks:
                 return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
-            return next(fetches, None) or grpc.StatusCode.UNAVAILABLE
+            return next(fetches, None) or Code.UNAVAILABLE
         return pb.HeartbeatResponse()
 
     with FakeServer(answer) as url:
@@ -388,10 +426,10 @@ async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: st
         if method != "StreamLifecycle":
             return pb.HeartbeatResponse()
         if not request.acks:
-            return next(fetches, None) or grpc.StatusCode.UNAVAILABLE
+            return next(fetches, None) or Code.UNAVAILABLE
         frames.append(request.retry_id)
         if len(frames) == 1:
-            return pb.LifecycleStreamResponse(error="ack: busy")
+            return pb.LifecycleStreamResponse(frame_error=pb.FrameError(code="resource_exhausted", reason="OVERLOADED"))
         return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
 
     with FakeServer(answer) as url:
@@ -406,7 +444,7 @@ async def test_a_refused_worker_ends_with_an_error(queue: str) -> None:
     @corvo.job(queue)
     async def nothing(task: None) -> None: ...
 
-    with FakeServer(lambda path, request: grpc.StatusCode.UNAUTHENTICATED) as url:
+    with FakeServer(lambda path, request: Code.UNAUTHENTICATED) as url:
         async with corvo.connect(url) as client:
             with pytest.raises(corvo.UnauthenticatedError):
                 await corvo.Worker(client, [nothing], signals=False).run()

@@ -119,3 +119,22 @@ async def test_an_interrupt_on_the_loop_ends_the_worker_after_its_other_jobs(
     worker.send_signal(signal.SIGUSR1)
     assert (await client.finished(other.id, timeout=60)).state == "completed"
     assert await asyncio.wait_for(worker.wait(), 60) == -signal.SIGINT
+
+
+async def test_orphans_of_a_handler_do_not_stay_zombies(client: corvo.Client, worker: Process, queue: str) -> None:
+    ended = await client.call(f"{queue}-orphans", False, timeout=60)
+    assert not await asyncio.to_thread(Path(f"/proc/{ended}").exists)
+    with pytest.raises(corvo.JobFailedError):
+        await client.call(f"{queue}-orphans", True, max_attempts=1, timeout=60)
+    assert not await asyncio.to_thread(Path(f"/proc/{int(await line_of(worker))}").exists)
+
+
+@pytest.mark.parametrize(("variables", "workers"), [({"CLEANUP_SECONDS": "1.2"}, 1), ({"SECOND_WORKER": "1"}, 2)])
+async def test_a_program_that_awaits_its_workers_ends_by_itself(
+    client: corvo.Client, server: RealServer, queue: str, variables: dict[str, str], workers: int
+) -> None:
+    async with running(server, queue, **variables) as process:
+        await client.call(f"{queue}-exits", "not", timeout=60)
+        process.send_signal(signal.SIGTERM)
+        assert (await asyncio.wait_for(process.communicate(), 60))[0] == b"stopping\n" * workers
+        assert process.returncode == 0

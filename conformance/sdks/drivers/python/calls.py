@@ -2,10 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from words import added, callback, clean, delivery, job_filter, keywords, new_job, options, step_words, usage, view
+from words import (
+    added,
+    callback,
+    clean,
+    delivery,
+    error_words,
+    job_filter,
+    keywords,
+    new_job,
+    options,
+    step_words,
+    usage,
+    view,
+)
 
 import corvo
 
@@ -30,13 +44,25 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def connect(args: Args) -> None:
         url, api_key = args.get("url"), args.get("apiKey")
-        clients[args.get("client", "main")] = corvo.connect(url, api_key=api_key, **given(args, "timeoutMs", "tries"))
+        words = given(args, "timeoutMs", "tries", "transport", "followLeader")
+        clients[args.get("client", "main")] = corvo.connect(url, api_key=api_key, **words)
 
     async def close(args: Args) -> None:
         client(args).close()
 
     async def enqueue(args: Args) -> Args:
         return added(await client(args).enqueue(args["queue"], args.get("payload"), **options(args.get("options"))))
+
+    async def enqueue_each(args: Args) -> Args:
+        async def outcome(job: Args) -> Args:
+            own = client(args).with_options(**given(job, "timeoutMs")) if "timeoutMs" in job else client(args)
+            try:
+                async with asyncio.timeout(given(job, "abortAfterMs").get("abort_after")) as abort:
+                    return added(await own.enqueue(job["queue"], job.get("payload"), **options(job.get("options"))))
+            except Exception as error:  # noqa: BLE001 - each call has its own outcome
+                return {"error": {"reason": "ABORTED"} if abort.expired() else error_words(error)}
+
+        return {"outcomes": await asyncio.gather(*map(outcome, args["jobs"]))}
 
     async def validate(args: Args) -> None:
         checking = client(args).validate_only()
@@ -66,6 +92,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def ack(args: Args) -> Args:
         words = fenced(args, "result", "checkpoint", "exitChain", "agentStatus", "holdReason")
+        words["artifacts"] = [corvo.Artifact(**one) for one in args.get("artifacts", ())]
         return view(await client(args).ack(args["id"], usage=usage(args.get("usage")), **words))
 
     async def fail(args: Args) -> Args:
@@ -142,6 +169,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "connect": connect,
         "close": close,
         "enqueue": enqueue,
+        "enqueueEach": enqueue_each,
         "validate": validate,
         "enqueueMany": enqueue_many,
         "enqueueBatch": enqueue_batch,

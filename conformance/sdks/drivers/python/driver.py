@@ -42,10 +42,19 @@ async def answer(verbs: dict[str, Verb], request: dict[str, Any]) -> None:
 async def main() -> None:
     clients: dict[str, corvo.Client] = {}
     verbs = calls.verbs(clients)
-    verbs |= workers.verbs(clients, say, verbs["step"])
+    running: set[asyncio.Task[None]] = set()
+    verbs |= workers.verbs(clients, say, verbs["step"], running)
     loop = asyncio.get_running_loop()
     ended = asyncio.Event()
     tasks: set[asyncio.Task[None]] = set()
+
+    leaving = asyncio.Event()
+
+    async def leave(_: dict[str, Any]) -> None:
+        leaving.set()
+        ended.set()
+
+    verbs["leave"] = leave
 
     def start(line: str) -> None:
         task = loop.create_task(answer(verbs, json.loads(line)))
@@ -53,13 +62,16 @@ async def main() -> None:
         task.add_done_callback(tasks.discard)
 
     def read() -> None:
-        for line in sys.stdin:
+        for line in open(0, encoding="utf-8", closefd=False):  # noqa: SIM115 - Python cannot exit while sys.stdin is read
             loop.call_soon_threadsafe(start, line)
         loop.call_soon_threadsafe(ended.set)
 
     threading.Thread(target=read, daemon=True).start()
     say({"event": "ready", "language": "python", "protocol": 1})
     await ended.wait()
+    if leaving.is_set():
+        await asyncio.gather(*running)
+        return
     for client in clients.values():
         client.close()
 

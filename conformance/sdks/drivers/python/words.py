@@ -53,12 +53,17 @@ def options(words: dict[str, Any] | None) -> Any:
     return found
 
 
+def follow_up(words: dict[str, Any]) -> Any:
+    """The definition of a step or a callback, or the name of its queue."""
+    return corvo.define_job(words["queue"], **options(words["defined"])) if "defined" in words else words["queue"]
+
+
 def step(words: dict[str, Any]) -> corvo.Step:
-    return corvo.Step(words["queue"], **{name: words[name] for name in ("payload",) if name in words})
+    return corvo.Step(follow_up(words), **{name: words[name] for name in ("payload",) if name in words})
 
 
 def callback(words: dict[str, Any] | None) -> corvo.Callback | None:
-    return corvo.Callback(words["queue"], *([words["payload"]] if "payload" in words else [])) if words else None
+    return corvo.Callback(follow_up(words), *([words["payload"]] if "payload" in words else [])) if words else None
 
 
 def new_job(words: dict[str, Any]) -> corvo.NewJob:

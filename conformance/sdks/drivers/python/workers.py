@@ -50,6 +50,8 @@ def outcome(words: Args) -> Any:
         return value
     if kind == "throw":
         raise RuntimeError(value)
+    if kind == "crash":
+        raise SystemExit(value)
     given = keywords(value)
     if "usage" in given:
         given["usage"] = usage(value["usage"])
@@ -74,21 +76,27 @@ def outcome(words: Args) -> Any:
 
 
 def verbs(
-    clients: dict[str, corvo.Client], say: Say, step_of_client: Callable[[Args], Awaitable[Args]]
+    clients: dict[str, corvo.Client],
+    say: Say,
+    step_of_client: Callable[[Args], Awaitable[Args]],
+    tasks: set[asyncio.Task[None]],
 ) -> dict[str, Callable[[Args], Awaitable[Any]]]:
-    """By their names."""
+    """By their names. `tasks` holds those of the workers that run."""
     runs: dict[str, Run] = {}
     workers: dict[str, corvo.Worker] = {}
-    tasks: set[asyncio.Task[None]] = set()
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        @corvo.job(words["queue"], **keywords({name: value for name, value in words.items() if name != "queue"}))
+        given = keywords({name: value for name, value in words.items() if name not in ("queue", "echo")})
+
+        @corvo.job(words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
             name = str(next(numbers))
             runs[name] = run = Run(job)
             runs.pop(str(int(name) - RUNS_KEPT), None)
             say({"event": "started", "worker": worker, "run": name, "job": delivery(job)})
+            if words.get("echo") and not payload.get("wait"):
+                return payload
             return await run.serve(
                 lambda reason: say({"event": "cancelled", "worker": worker, "run": name, "reason": reason})
             )
@@ -122,6 +130,9 @@ def verbs(
             error = {"error": error_words(thrown)}
         say({"event": "stopped", "worker": name, **error})
 
+    async def handle(args: Args) -> None:
+        workers[args["worker"]].add(handler(args["worker"], {"queue": args["queue"]}))
+
     async def stop(args: Args) -> None:
         workers[args["worker"]].stop()
 
@@ -148,6 +159,7 @@ def verbs(
 
     return {
         "work": work,
+        "handle": handle,
         "stop": stop,
         "finish": finish,
         "block": block,

@@ -35,8 +35,9 @@ from .errors import (
 )
 from .explain import Explanation, WaitReason
 from .fetched_job import FetchedJob
-from .job import Agent, Chain, Enqueued, EnqueueOptions, JobDefinition, NewJob, Step, define_job, job
-from .outcome import Cancel, Continue, Discard, Done, Hold, Outcome, Release, Retry, Snooze, Usage
+from .job import Agent, Chain, Ending, Enqueued, EnqueueOptions, JobDefinition, NewJob, Step, define_job, job
+from .jsonable import jsonable
+from .outcome import Artifact, Cancel, Continue, Discard, Done, Hold, Outcome, Release, Retry, Snooze, Usage
 from .search import JobFilter
 from .servers import Tls
 from .sync_client import SyncClient, connect_sync
@@ -49,6 +50,7 @@ __all__ = [
     "Acked",
     "Agent",
     "AroundJob",
+    "Artifact",
     "Batch",
     "BudgetExceededError",
     "CallTimeoutError",
@@ -61,6 +63,7 @@ __all__ = [
     "CorvoError",
     "Discard",
     "Done",
+    "Ending",
     "EnqueueOptions",
     "Enqueued",
     "Event",
@@ -116,6 +119,7 @@ __all__ = [
     "connect_sync",
     "define_job",
     "job",
+    "jsonable",
     "log_event",
     "outbox",
 ]

@@ -6,7 +6,9 @@ import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Any, Self, TypeVar, Unpack, overload
+from typing import Any, Literal, Self, Unpack, get_args, overload
+
+from typing_extensions import TypeVar
 
 from .access import Access
 from .admin_calls import AdminCalls
@@ -14,7 +16,7 @@ from .agents import Agents
 from .batches import Batches
 from .budgets import Budgets
 from .connection import Connection
-from .durations import Duration, seconds, whole
+from .durations import Duration, one_of, seconds, whole
 from .errors import JobFailedError
 from .event_calls import EventCalls
 from .finished import Endings
@@ -29,6 +31,9 @@ from .wire import Awaiting, Blocking
 
 In = TypeVar("In")
 Out = TypeVar("Out")
+Result = TypeVar("Result", default=Any)
+Transport = Literal["auto", "http1"]
+_TRANSPORTS = get_args(Transport)
 
 
 class Client(JobCalls, EventCalls, AdminCalls):
@@ -145,22 +150,34 @@ class Client(JobCalls, EventCalls, AdminCalls):
             CallTimeoutError: It has not ended within `timeout`.
         """
         added = await self.enqueue(job, payload, **options)
-        info = await self.finished(added.id, timeout=timeout)
+        info: JobInfo = await self.finished(added.id, None if isinstance(job, str) else job, timeout=timeout)
         if info.state != "completed":
             raise JobFailedError(info)
-        return info.result if isinstance(job, str) else job.result.decode(info.result_json or "null")
+        return info.result
 
-    async def finished(self, job_id: str, *, timeout: Duration | None = None) -> JobInfo:
+    async def finished(
+        self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
+    ) -> JobInfo[Result]:
         """Waits until a job has ended: look at its `state`, `result` and `errors`.
 
         It outlasts outages of the server. Any number of callers can wait: they share one stream of events.
+
+        Args:
+            job: The job's definition. With it, `result` has the type that the handler returns, such as a dataclass.
 
         Raises:
             NotFoundError: There is no such job, or not any more.
             CallTimeoutError: It has not ended within `timeout`. Default: for ever.
         """
         longest = None if timeout is None else seconds("timeout", timeout)
-        return await self._endings.finished(self._connection, job_id, longest)
+        info = await self._endings.finished(self._connection, job_id, longest)
+        if job and info.state == "completed":
+            return replace(info, result=job.result.decode(info.result_json or "null"))
+        return info
+
+
+def _variable(name: str, default: str, *others: str) -> str:
+    return one_of(name, os.environ.get(name, "").lower() or default, (default, *others))
 
 
 def connection(
@@ -173,9 +190,15 @@ def connection(
     timeout: Duration,
     tries: int,
     tls: Tls | None,
+    transport: Transport | None,
+    follow_leader: bool | None,
 ) -> Connection:
     """With the defaults of the environment. Raises `ValueError` with the name of what is wrong."""
-    servers = Servers(addresses(url or os.environ.get("CORVO_SERVER") or "http://localhost:8080"), tls or Tls())
+    if follow_leader is None:
+        follow_leader = _variable("CORVO_FOLLOW_LEADER", "true", "false", "1", "0") in ("true", "1")
+    chosen = one_of("transport", transport, _TRANSPORTS) if transport else _variable("CORVO_TRANSPORT", *_TRANSPORTS)
+    urls = addresses(url or os.environ.get("CORVO_SERVER") or "http://localhost:8080")
+    servers = Servers(urls, tls or Tls(), follow_leader=follow_leader, http1_only=chosen == "http1")
     return Connection(
         wire=Blocking(servers) if blocking else Awaiting(servers),
         servers=servers,
@@ -196,12 +219,16 @@ def connect(
     timeout: Duration = 30,
     tries: int = 10,
     tls: Tls | None = None,
+    transport: Transport | None = None,
+    follow_leader: bool | None = None,
 ) -> Client:
     """A client for programs with an event loop. The first call connects.
 
+    It honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
+
     Args:
         url: Of a server, or of several servers of one cluster, also as one text with commas. Default: `CORVO_SERVER`,
-            else `http://localhost:8080`.
+            else `http://localhost:8080`. A URL may have a path, such as `https://example.com/corvo`.
         api_key: Default: `CORVO_API_KEY`.
         namespace: Namespace to work in, if the key may choose; it must exist. Default: `CORVO_NAMESPACE`, else the
             key's own.
@@ -209,6 +236,10 @@ def connect(
         timeout: Longest time of a call with its repeats. Default: 30 s.
         tries: Tries of a call. Default 10: about 8 s of waits, so that a call survives a restart of the server.
         tls: Certificates for servers with `https`.
+        transport: With `auto`, the client uses HTTP/1.1, and switches to HTTP/2 if a proxy accepts nothing else. With
+            `http1`, it never switches. Default: `CORVO_TRANSPORT`, else `auto`.
+        follow_leader: Whether to move to the cluster's leader when a node names it and it is reachable. Turn it off to
+            keep all calls at `url`, for example at a load balancer. Default: `CORVO_FOLLOW_LEADER`, else true.
     """
     return Client(
         connection(
@@ -220,5 +251,7 @@ def connect(
             timeout=timeout,
             tries=tries,
             tls=tls,
+            transport=transport,
+            follow_leader=follow_leader,
         )
     )

@@ -10,10 +10,13 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 
-from .errors import CorvoError, error_of, passing
+from corvo.v1.worker_pb2 import LifecycleStreamRequest, LifecycleStreamResponse
+
+from .errors import CorvoError, error_of, passing, unavailable
+from .http1 import Metadata
 from .retry import Backoff
 from .servers import Servers
-from .wire import Metadata, Wire
+from .wire import Wire
 
 SDK_NAME = "corvo-python"
 SDK_VERSION = "0.4.0"
@@ -27,7 +30,7 @@ class Connection:
 
     Attributes:
         wire: Awaiting or blocking.
-        servers: Their channels. None: there is no server, as in tests.
+        servers: Their connections. None: there is no server, as in tests.
         timeout: Longest time of a call with its repeats, in seconds.
         tries: Tries of a call.
         validate_only: Requests that change something are only checked.
@@ -52,6 +55,7 @@ class Connection:
             ("x-corvo-client-version", SDK_VERSION),
             ("x-corvo-namespace-must-exist", "1"),  # a typing error must not make a new namespace
             ("x-corvo-no-stale-reads", "1"),  # a node without a leader must not answer from its old state
+            ("x-corvo-proxy-stream", "1"),  # a follower forwards frames to the leader, like other calls
         ]
         if self.api_key:
             pairs.append(("x-api-key", self.api_key))
@@ -60,7 +64,7 @@ class Connection:
         token = self._token()
         if token:
             pairs.append(("authorization", f"Bearer {token}"))
-        return (*pairs, *(self.servers.frame_metadata if self.servers else ()))
+        return tuple(pairs)
 
     def _token(self) -> str | None:
         if not callable(self.bearer_token):
@@ -68,7 +72,7 @@ class Connection:
         try:
             return self.bearer_token()
         except Exception as error:
-            raise error_of(f"bearer_token: {error}", reason="UNAVAILABLE", code="unavailable") from error
+            raise unavailable(f"bearer_token: {error}") from error
 
     async def call(
         self,
@@ -77,15 +81,14 @@ class Connection:
         response: type[Response],
         *,
         timeout: float | None = None,
-        try_timeout: Callable[[int], float] | None = None,
     ) -> Response:
         """Calls `Service/Method`. Only for requests that are safe to repeat: reads, or with a request ID or a fence.
 
         Args:
             timeout: Instead of the connection's, in seconds.
-            try_timeout: Longest time of a try in seconds, by its number from 0. Default: all that is left.
         """
-        self._complete(method, request)
+        if self.min_index or self.validate_only:
+            self._complete(method, request)
         path = f"/corvo.v1.{method}"
         until = time.monotonic() + (self.timeout if timeout is None else timeout)
         attempt = 0
@@ -93,8 +96,6 @@ class Connection:
         while True:
             try:
                 left = max(0.001, until - time.monotonic())
-                if try_timeout:
-                    left = min(left, try_timeout(attempt))
                 return await self.wire.unary(path, request, response, left, self.metadata())
             except CorvoError as error:
                 wait = self.backoff.wait(attempt, error.retry_after)
@@ -106,6 +107,10 @@ class Connection:
                     raise
                 was_unknown = was_unknown or error.outcome_unknown
             await self.wire.sleep(wait)
+
+    async def exchange(self, frame: LifecycleStreamRequest, timeout: float) -> LifecycleStreamResponse:
+        """Sends one frame as a call. Its `retry_id` makes it safe to repeat."""
+        return await self.call("WorkerService/StreamLifecycle", frame, LifecycleStreamResponse, timeout=timeout)
 
     def stream(
         self, method: str, request: Message, response: type[Response], timeout: float | None = None
@@ -122,7 +127,7 @@ class Connection:
         def watched() -> Iterator[Message]:
             try:
                 yield from requests
-            except Exception as error:  # grpc breaks the call off, and keeps the error to itself
+            except Exception as error:  # the wire would take an `OSError` for a broken connection
                 raised.append(error)
                 raise
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -12,22 +13,22 @@ from typing import Any
 
 from corvo.v1 import worker_pb2 as pb
 
-from .acks import AckSender, ack_item
+from .acks import ack_item
 from .attempt import AroundJob, Middleware, attempt, call_handler, judged
 from .client import Client
 from .connection import Connection
 from .delivery import Job, Standing
-from .errors import JobCancelledError
+from .errors import CorvoError, JobCancelledError
 from .exits import contain_exits
-from .frames import Fetcher, FrameLine
+from .frames import FrameLoop
 from .heartbeats import Held
 from .job import JobDefinition, OnError
 from .outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release
+from .prefetch import WAIT_MAX_S, Prefetch
 from .process import Processes
-from .reports import report
+from .reports import Unstarted, report
 from .servers import Servers
-from .threads import HandlerThreads, keep, post, until
-from .wire import run
+from .threads import Threads, keep, post, run, until
 from .worker_options import WorkerEvent, WorkerOptions
 
 _LAST_ANSWER_S = 0.25
@@ -43,13 +44,22 @@ _INVALID = frozenset({pb.ACK_OUTCOME_REFUSED, pb.ACK_OUTCOME_BUDGET_EXCEEDED})
 
 @dataclass(slots=True, eq=False)
 class _Delivery:
-    """A job in hand. `finished`: it has an outcome, which the server is being told."""
+    """A job that the worker holds.
+
+    Attributes:
+        received_at: When it arrived, by `time.monotonic`.
+        task: The task of its handler, while that runs.
+        finished: It has an outcome, which the server is being told.
+        stuck: Its handler ignored a cancellation, and has lost its slot.
+    """
 
     job: Job[Any, Any]
     definition: JobDefinition[Any, Any]
     standing: Standing
+    received_at: float
     task: asyncio.Task[Any] | None = None
     finished: bool = False
+    stuck: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +82,7 @@ class Handling:
 class Deliveries:
     """Fetches jobs, has their handlers called, and reports their ends.
 
-    All state belongs to the event loop. Threads fetch and acknowledge.
+    All state belongs to the event loop. `FrameLoop` fetches and acknowledges.
     """
 
     def __init__(
@@ -84,7 +94,7 @@ class Deliveries:
         handling: Handling,
         stop: Callable[[], None],
     ) -> None:
-        """`stop` is called when nothing more is fetched; `error` says why, if the worker cannot go on."""
+        """`stop` is called if the worker cannot go on, and `error` then says why."""
         self._client = client
         self._connection = connection
         self._options = options
@@ -97,17 +107,17 @@ class Deliveries:
         self._attempts: set[asyncio.Task[None]] = set()
         self._reports: set[asyncio.Task[None]] = set()
         self._changed = asyncio.Event()
-        self._fetching = True
         self._finishing = False
-        self._acks = AckSender(FrameLine(connection, servers), options, self._settled)
+        self._prefetch = Prefetch(options.prefetch, options.concurrency)
+        self._wait_timer: asyncio.TimerHandle | None = None
         self._processes = Processes(handling.around)
-        self.fetcher = Fetcher(
-            FrameLine(connection, servers), options, list(handling.definitions), self._granted, self._fetched
-        )
-        self.threads = HandlerThreads()
+        self.frames = FrameLoop(connection, servers, options, handling.definitions, self)
+        self.threads = Threads("corvo-handler")
         self.leases: dict[str, Held] = {}
         """For the thread that renews them."""
         self.running = 0
+        self.stuck = 0
+        """Handlers that ignore their cancellation. They do not count as running."""
         self.quiet = False
         """An operator wants no more jobs to be fetched."""
         self.error: BaseException | None = None
@@ -117,17 +127,11 @@ class Deliveries:
         """Jobs whose end the server does not know."""
         return len(self._held)
 
-    def start(self) -> None:
-        """Fetches jobs from now on."""
-        self._acks.start()
-        self.fetcher.start()
-        self.proceed()
-
     def proceed(self) -> None:
-        """Starts handlers as long as hands are free, and has more jobs fetched."""
+        """Starts handlers as long as slots are free, and has more jobs fetched."""
         while self._ready and self.running < self._options.concurrency:
             self._context.copy().run(self._start, self._ready.popleft())  # the caller may be the end of another job
-        self.fetcher.set_room(self._room())
+        self.frames.wake()
         self._changed.set()
 
     def _start(self, delivery: _Delivery) -> None:
@@ -135,15 +139,17 @@ class Deliveries:
         self._options.tell(WorkerEvent("started", job=delivery.job))
         keep(self._attempts, self._changed, self._attempt(delivery))
 
-    def _room(self) -> int:
+    def demand(self) -> tuple[int, int]:
+        """Returns how many jobs to fetch, and how many of them could start at once."""
         in_hand = self.running + len(self._ready)
-        if self.quiet or self._acks.full or len(self._held) - in_hand >= _UNACKED_MAX:
-            return 0
-        return self._options.concurrency + self._options.prefetch - in_hand
+        if self.quiet or self._finishing or self.error or len(self._held) - in_hand >= _UNACKED_MAX:
+            return 0, 0
+        free_slots = self._options.concurrency - in_hand
+        return max(0, free_slots + self._prefetch.count()), max(0, free_slots)
 
     # Jobs come and go.
 
-    def _granted(self, jobs: Sequence[pb.FetchBatchJob]) -> None:
+    def granted(self, jobs: Sequence[pb.FetchBatchJob]) -> None:
         """In the thread that fetches: from now on their leases are renewed, also if the event loop is blocked."""
         deliveries = [self._delivery(job) for job in jobs]
         for one in deliveries:
@@ -154,7 +160,7 @@ class Deliveries:
         definition = self._handling.definitions[message.queue]
         standing = Standing()
         job: Job[Any, Any] = Job(message, definition.payload.decode, self._connection, self._handling.state, standing)
-        delivery = _Delivery(job, definition, standing)
+        delivery = _Delivery(job, definition, standing, time.monotonic())
         standing.lose = partial(post, self._loop, self._lost, delivery)
         return delivery
 
@@ -163,9 +169,34 @@ class Deliveries:
             if earlier := self._held.get(one.job.id):  # no heartbeat will ask for it any more
                 self._lost(earlier)
             self._held[one.job.id] = one
-        self._ready.extend(deliveries)
-        self.fetcher.taken(len(deliveries))
+        urgent = [one for one in deliveries if one.job._message.start_now]
+        if urgent:
+            self._prefetch.pause()
+        free_slots = 0 if self._finishing else self._options.concurrency - self.running
+        self._ready.extendleft(reversed(urgent[:free_slots]))
+        unwanted = urgent[free_slots:]
+        (unwanted if self._finishing else self._ready).extend(
+            one for one in deliveries if not one.job._message.start_now
+        )
+        for one in unwanted:
+            self._report(one, Unstarted())
         self.proceed()
+        if self._ready and not self._wait_timer:
+            self._wait_timer = self._loop.call_later(WAIT_MAX_S, self._release_waiting)
+
+    def _release_waiting(self) -> None:
+        """Gives back the jobs that wait too long for a slot, unless the option `prefetch` asks for them."""
+        self._wait_timer = None
+        kept = self._options.prefetch or 0
+        if len(self._ready) <= kept:
+            return
+        left = self._ready[0].received_at + WAIT_MAX_S - time.monotonic()
+        if left > 0:
+            self._wait_timer = self._loop.call_later(left, self._release_waiting)
+            return
+        self._prefetch.forget()
+        while len(self._ready) > kept:
+            self._report(self._ready.pop(), Unstarted())
 
     def _release(self, delivery: _Delivery) -> None:
         """The server has heard the end of a job, or does not want to hear it."""
@@ -184,6 +215,7 @@ class Deliveries:
         delivery.task = asyncio.current_task()
         rules = self._handling
         contain_exits(self._loop)
+        started_at = time.monotonic()
         try:
             if delivery.standing.cancelled:
                 raise asyncio.CancelledError(delivery.standing.cancelled)
@@ -198,7 +230,12 @@ class Deliveries:
         finally:
             if timer:
                 timer.cancel()
-            self.running -= 1
+            delivery.task = None
+            if delivery.stuck:
+                self.stuck -= 1
+            else:
+                self.running -= 1
+        self._prefetch.measured(time.monotonic() - started_at)
         self._end(delivery, outcome)
         self.proceed()
 
@@ -239,25 +276,22 @@ class Deliveries:
             self._report(delivery, discard)
             return
         delivery.finished = True
-        self._acks.add(item)
+        self.frames.acknowledge(item)
 
-    def _settled(self, items: Sequence[pb.AckBatchItem], answer: pb.LifecycleStreamResponse) -> None:
-        """Acknowledgements were answered."""
-        unsaid = [pb.ACK_OUTCOME_UNSPECIFIED] * (len(items) - len(answer.outcomes))
-        for item, outcome in zip(items, [*answer.outcomes, *unsaid], strict=True):
-            delivery = self._held.get(item.job_id)
-            if delivery is None or delivery.job.fence != item.fence:  # it was leased again meanwhile
-                continue
-            if outcome in _INVALID:
-                self._report(delivery, Failed(answer.error))
-                continue
-            if outcome in _ACKED:
-                self._options.tell(WorkerEvent("acked", job=delivery.job))
-            else:
-                word = pb.AckOutcome.Name(outcome).removeprefix("ACK_OUTCOME_")
-                self._options.tell(WorkerEvent("ack_refused", job=delivery.job, detail=word))
-            self._release(delivery)
-        self.proceed()
+    def settled(self, ack: pb.AckBatchItem, outcome: pb.AckOutcome, error: CorvoError | None) -> None:
+        """Takes the server's response to an acknowledgement."""
+        delivery = self._held.get(ack.job_id)
+        if delivery is None or delivery.job.fence != ack.fence:  # it was leased again meanwhile
+            return
+        if outcome in _INVALID:
+            self._report(delivery, Failed(f"the result was rejected: {error or 'it would exceed a budget'}"))
+            return
+        if outcome in _ACKED:
+            self._options.tell(WorkerEvent("acked", job=delivery.job))
+        else:
+            word = pb.AckOutcome.Name(outcome).removeprefix("ACK_OUTCOME_")
+            self._options.tell(WorkerEvent("ack_refused", job=delivery.job, detail=word))
+        self._release(delivery)
 
     def _report(self, delivery: _Delivery, outcome: Outcome) -> None:
         """Tells the server in the background. If that fails, the lease ends by itself, and another attempt follows."""
@@ -287,11 +321,24 @@ class Deliveries:
         self.proceed()
 
     def _cancel(self, delivery: _Delivery, reason: str) -> None:
-        """Tells a handler to stop. The hand is free when it has returned."""
+        """Tells a handler to stop. Its slot is free when it has returned, or after the grace period."""
         delivery.standing.cancelled = reason
         delivery.standing.on_cancel(reason)
         if delivery.task and delivery.definition.is_async and not delivery.definition.process:
             delivery.task.cancel(reason)
+        if delivery.task and reason != "SHUTDOWN":
+            self._loop.call_later(self._options.stuck_grace, self._abandon, delivery)
+
+    def _abandon(self, delivery: _Delivery) -> None:
+        """Frees the slot of a handler that is still running long after its cancellation."""
+        if delivery.task is None or delivery.stuck:
+            return
+        delivery.stuck = True
+        self.running -= 1
+        self.stuck += 1
+        detail = f"its handler is still running {self._options.stuck_grace:g} s after it was cancelled"
+        self._options.tell(WorkerEvent("stuck", job=delivery.job, detail=detail))
+        self.proceed()
 
     def _expire(self, delivery: _Delivery) -> None:
         """The attempt took too long, unless a step has ended the job or another worker has it."""
@@ -302,25 +349,28 @@ class Deliveries:
 
     # The end.
 
-    def _fetched(self, error: Exception | None) -> None:
-        """The thread that fetches has ended."""
-        self._fetching = False
+    def fail(self, error: BaseException) -> None:
+        """Stops the worker, whose `run` then raises the error."""
         self.error = self.error or error
         self._stop()
-        self._changed.set()
 
     async def finish(self) -> None:
-        """Jobs in hand may finish. Then their handlers are cancelled, and what still runs is given back."""
+        """Gives back the jobs that have not started, and lets the others finish.
+
+        After `shutdown_timeout`, their handlers are cancelled, and what still runs is given back too.
+        """
         self._finishing = True
-        self.fetcher.stop(_LAST_ANSWER_S)
+        deadline = time.monotonic() + self._options.shutdown_timeout
+        while self._ready:
+            self._report(self._ready.pop(), Unstarted())
+        self._loop.call_later(_LAST_ANSWER_S, self.frames.stop_waiting)
         # Otherwise it could fetch what is given back.
-        await until(self._changed, lambda: not self._fetching, _LAST_REPORTS_S)
-        await until(self._changed, lambda: not self._held, self._options.shutdown_timeout)
+        await until(self._changed, lambda: not self.frames.is_fetching, _LAST_REPORTS_S)
+        await until(self._changed, lambda: not self._held, deadline - time.monotonic())
         left = [one for one in self._held.values() if not one.finished]
         for delivery in left:
             self._options.tell(WorkerEvent("given_up", job=delivery.job))
             self._cancel(delivery, "SHUTDOWN")
-        self._ready.clear()
         if left:
             await until(self._changed, lambda: self.running == 0, _LAST_WORDS_S)
         for delivery in left:
@@ -332,7 +382,7 @@ class Deliveries:
         """Breaks off what still tries to reach the server."""
         for task in self._reports:
             task.cancel()
-        self._acks.end()
+        self.frames.end()
 
     def close(self) -> None:
         """Lets threads and processes of handlers end."""

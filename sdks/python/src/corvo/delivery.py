@@ -15,7 +15,7 @@ from .fetched_job import FetchedJob
 from .job import NewJob
 from .outcome import Usage
 from .payload import MISSING
-from .wire import run
+from .threads import run
 from .work_calls import Heartbeat, Stepped, WorkCalls
 
 In = TypeVar("In", default=Any)

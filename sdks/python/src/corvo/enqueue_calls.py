@@ -4,27 +4,31 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import cached_property, partial
 from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import batch_pb2
 from corvo.v1 import worker_pb2 as pb
 
 from .connection import Calls, fill
+from .enqueue_merger import EnqueueMerger, enqueue_alone, enqueued
 from .errors import CorvoError
 from .job import Enqueued, EnqueueOptions, JobDefinition, NewJob
 from .payload import MISSING
 from .requests import (
     PAYLOAD_BYTES_DEFAULT,
     enqueue_request,
+    later_options,
     new_request_id,
     payload_text,
     queue_of,
     refuse_longer,
     split,
 )
+from .threads import PerLoop
+from .wire import Awaiting
 
 In = TypeVar("In")
-_STATUS = {pb.ENQUEUE_OUTCOME_SCHEDULED: "scheduled", pb.ENQUEUE_OUTCOME_DUPLICATE: "duplicate"}
 
 
 def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> NewJob:
@@ -34,7 +38,7 @@ def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[Enqueu
 
 @dataclass(frozen=True, slots=True)
 class Callback:
-    """The job that a batch adds when all its jobs have ended."""
+    """The job that a batch adds when all its jobs have ended. It gets the options of its definition, like a `Step`."""
 
     job: JobDefinition[Any, Any] | str
     payload: Any = MISSING
@@ -68,9 +72,13 @@ class EnqueueCalls(Calls):
         """
         request = enqueue_request(job, payload, options)
         await self._check([request])
-        fill(request, request_id=request.request_id or new_request_id())
-        answer = await self._connection.call("WorkerService/Enqueue", request, pb.EnqueueResponse)
-        return Enqueued(answer.job_id, "duplicate" if answer.unique_existing else answer.status or "pending")
+        if isinstance(self._connection.wire, Awaiting) and not self._connection.validate_only:
+            return await self._mergers.get().enqueue(request)
+        return await enqueue_alone(self._connection, request)
+
+    @cached_property
+    def _mergers(self) -> PerLoop[EnqueueMerger]:
+        return PerLoop(partial(EnqueueMerger, self._connection))
 
     async def enqueue_many(self, jobs: Iterable[NewJob], *, request_id: str | None = None) -> list[Enqueued]:
         """Adds jobs, all or none. This is the fast way to add many.
@@ -130,7 +138,7 @@ class EnqueueCalls(Calls):
 
     async def _check(self, requests: Sequence[pb.EnqueueRequest]) -> None:
         """Asks the server for its limit only if a payload may exceed it."""
-        if any(len(one.payload_json) * 3 > PAYLOAD_BYTES_DEFAULT for one in requests):
+        if any(one.ByteSize() > PAYLOAD_BYTES_DEFAULT for one in requests):
             info = await self._connection.call(
                 "WorkerService/GetServerInfo", pb.GetServerInfoRequest(), pb.GetServerInfoResponse
             )
@@ -142,9 +150,13 @@ def callback_words(callback: Callback | None) -> dict[str, Any]:
     if callback is None:
         return {}
     text = payload_text(callback.job, callback.payload)
-    return {"callback_queue": queue_of(callback.job), "callback_payload_json": text}
+    return {
+        "callback_queue": queue_of(callback.job),
+        "callback_payload_json": text,
+        "callback_options": later_options(callback.job),
+    }
 
 
 def _enqueued(answer: pb.EnqueueBatchResponse) -> list[Enqueued]:
     outcomes = list(answer.outcomes) + [pb.ENQUEUE_OUTCOME_PENDING] * (len(answer.job_ids) - len(answer.outcomes))
-    return [Enqueued(job_id, _STATUS.get(o, "pending")) for job_id, o in zip(answer.job_ids, outcomes, strict=True)]
+    return [enqueued(*one) for one in zip(answer.job_ids, outcomes, strict=True)]

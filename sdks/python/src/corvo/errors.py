@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from corvo.v1.worker_pb2 import ErrorDetail, FrameError
+
     from .job import Enqueued
     from .views import JobInfo
 
@@ -43,6 +45,10 @@ class CorvoError(Exception):
         self.enqueued: list[Enqueued] = []
         self.after_unknown = False
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Lets `pickle` and `copy` restore every subclass, whatever its constructor takes."""
+        return _restored, (type(self), self.args), self.__dict__
+
     @property
     def outcome_unknown(self) -> bool:
         """Whether the call may have taken effect. To repeat it with the same `request_id` is safe.
@@ -55,6 +61,12 @@ class CorvoError(Exception):
     def retryable(self) -> bool:
         """Whether nothing has happened, and the same call may succeed later."""
         return not self.outcome_unknown and (self.reason in _LATER or self.retry_after is not None)
+
+
+def _restored(kind: type[CorvoError], args: tuple[Any, ...]) -> CorvoError:
+    error = kind.__new__(kind)
+    error.args = args
+    return error
 
 
 class UnavailableError(CorvoError):
@@ -178,6 +190,27 @@ def error_of(
     """The error with the class that fits its reason, else its code."""
     kind = _BY_REASON.get(reason) or _BY_CODE.get(code, CorvoError)
     return kind(message, reason=reason, code=code, field=field, retry_after=retry_after)
+
+
+def rejection(code: str, message: str, detail: ErrorDetail | FrameError) -> CorvoError:
+    """An error that the server has sent."""
+    reason, retry_after = detail.reason or code.upper(), detail.retry_after_ms / 1000 or None
+    return error_of(message, reason=reason, code=code, field=detail.field or None, retry_after=retry_after)
+
+
+def frame_error(error: FrameError) -> CorvoError:
+    """An error in the response to a frame."""
+    return rejection(error.code, error.message, error)
+
+
+def unavailable(message: str) -> CorvoError:
+    """The error of a call that no server has answered."""
+    return error_of(message, reason="UNAVAILABLE", code="unavailable")
+
+
+def closed_error() -> CorvoError:
+    """The error of a call whose client is closed."""
+    return error_of("the client is closed", reason="CANCELLED", code="canceled")
 
 
 def passing(error: CorvoError) -> bool:

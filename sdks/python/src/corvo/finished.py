@@ -1,7 +1,7 @@
 """Waits for the ends of jobs. All callers of a client share one stream of events.
 
 Events only wake a caller: the state of its job decides. The stream does not filter by job, because a filter cannot
-change, and a server closes a connection that ends more than 30 streams a second.
+change, and each stream needs a connection of its own.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from .errors import CorvoError, error_of, passing
 from .event_calls import EventCalls
 from .job_calls import JobCalls
 from .servers import Servers
-from .threads import post, threads_are_greenlets
+from .threads import iterate, post, run
 from .views import FINAL, Event, JobInfo
-from .wire import Cancellable, iterate, run
+from .wire import Cancellable
 
 _OF_JOBS = ("completed", "dead", "cancelled", "deleted")
 _OF_QUEUES = ("queue_cleared", "queue_deleted")
@@ -123,8 +123,6 @@ class Endings:
         return max(_LOOK_AGAIN_S, jobs / 100) if self._live else max(_POLL_S, jobs / 500)
 
     def _start(self) -> None:
-        if threads_are_greenlets():
-            return
         with self._lock:
             if self._connection.servers and not (self._watcher and self._watcher.is_alive()):
                 self._watcher = threading.Thread(

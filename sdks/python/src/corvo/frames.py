@@ -1,212 +1,239 @@
-"""The thread that fetches jobs."""
+"""The worker's loop: it acknowledges finished jobs and fetches new ones in the same request, called a frame.
+
+While jobs are available, one frame follows the other. When there are none, a frame with only a fetch waits on the
+server, and acknowledgements go past it on another connection. The loop decides on the event loop what to send, and
+threads do the sending, so that a handler that blocks the event loop cannot make the worker miss a job it was granted.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import threading
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import replace
+from collections import deque
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Protocol
 
 from corvo.v1 import worker_pb2 as pb
 
-from .connection import Connection
-from .errors import CorvoError, error_of, final
+from .connection import Connection, fill
+from .errors import CorvoError, final, frame_error
 from .requests import new_request_id
 from .servers import Servers
-from .threads import post
-from .wire import Cancellable, run
-from .work_calls import Heartbeat, WorkCalls, frame_error, refuses_frames, unary_fetch
+from .threads import Threads, post, run
+from .wire import Cancellable
+from .work_calls import Heartbeat, WorkCalls
 from .worker_options import WorkerEvent, WorkerOptions
 
-_GATHER_S = 0.002
-"""How long after an answer a fetch waits for handlers that end at once: one job costs the server as much as many."""
+_ACKS_MAX = 2_000
+_ACK_BYTES_MAX = 768 * 1024
+"""A frame stays below 1 MiB, which is nginx's default limit for a request."""
 _TRIES_PER_LEASE = 12
-"""No heartbeat renews the leases of an answer that was lost, so at least this many tries of a fetch fit into a lease.
+"""No heartbeat renews the leases of an answer that was lost, so at least this many tries of a frame fit into a lease.
 
 After a leader change, several may fail before one reaches the leader. With the default lease, that is the largest
 back-off.
 """
 _ANSWER_S = 30.0
 """For an answer, beyond the time that the server may wait for jobs."""
-_CALLS_S = 300.0
-"""How long unary calls take the place of frames that a proxy refuses."""
-_WAIT_MAX_S = 60
-"""`FetchBatch` waits for a job as long as the lease, but not longer than this."""
 
 
-class FrameLine:
-    """Frames of a worker, one at a time, for one thread. Another thread can end them.
+class Jobs(Protocol):
+    """What the loop needs from the rest of the worker. All methods but `granted` are called on the event loop."""
 
-    A frame is a `StreamLifecycle` of one request and one answer, so no acknowledgement waits behind a fetch. Where a
-    proxy refuses that method, or passes it on over HTTP/1.1, `FetchBatch` and `AckBatch` serve for five minutes.
-    """
+    def demand(self) -> tuple[int, int]:
+        """Returns how many jobs to fetch, and how many of them could start at once."""
+        ...
 
-    def __init__(self, connection: Connection, servers: Servers) -> None:
-        self.wire = Cancellable(servers)
-        self.backoff = connection.backoff
-        self._connection = replace(connection, wire=self.wire, tries=1)
-        self._calls_until = 0.0
+    def granted(self, jobs: Sequence[pb.FetchBatchJob]) -> None:
+        """Takes fetched jobs, in the thread that has received them."""
+        ...
 
-    def exchange(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
-        """The answer to a frame. Raises `CorvoError`; then the same frame can go again, and counts once."""
-        try:
-            answer = self._exchange(frame)
-        except CorvoError as error:
-            if error.reason != "NOT_LEADER":
-                raise
-            answer = self._exchange(frame)  # at the leader, if the server has named it
-        if not answer.error or answer.jobs:
-            return answer
-        if not frame.acks:
-            raise frame_error(answer.error)
-        if len(answer.outcomes) < len(frame.acks):  # it took nothing, and has outcomes only for what is wrong
-            raise error_of(answer.error, reason="OVERLOADED", code="resource_exhausted")
-        return answer
+    def settled(self, ack: pb.AckBatchItem, outcome: pb.AckOutcome, error: CorvoError | None) -> None:
+        """Takes the server's response to an acknowledgement. `error` says why it was rejected."""
+        ...
 
-    def confirmed(self, jobs: Sequence[pb.FetchBatchJob], timeout: float) -> list[pb.FetchBatchJob]:
-        """Renews leases that may have been granted long ago, and returns the jobs that are still this worker's.
+    def proceed(self) -> None:
+        """Is called after each frame."""
+        ...
 
-        Only the server knows: leases stand still while it is away.
-        """
-        fences = {job.job_id: Heartbeat(fence=job.fence, lease=job.lease_duration) for job in jobs}
-        leases = run(WorkCalls(self._connection).beat(fences, None, timeout)).jobs
-        return [job for job in jobs if job.job_id not in leases or leases[job.job_id].ok]
-
-    def _exchange(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
-        if time.monotonic() >= self._calls_until:
-            method, timeout = "WorkerService/StreamLifecycle", frame.wait_ms / 1000 + _ANSWER_S
-            try:
-                return run(self._connection.call(method, frame, pb.LifecycleStreamResponse, timeout=timeout))
-            except CorvoError as error:
-                if not refuses_frames(error):
-                    raise
-            self._calls_until = time.monotonic() + _CALLS_S
-        return run(self._call(frame))
-
-    async def _call(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
-        """The work of a frame by a unary call. The ID of the frame makes it safe to repeat, too."""
-        call = self._connection.call
-        if frame.acks:
-            acks = pb.AckBatchRequest(items=frame.acks, request_id=frame.retry_id)
-            acked = await call("WorkerService/AckBatch", acks, pb.AckBatchResponse, timeout=_ANSWER_S)
-            return pb.LifecycleStreamResponse(outcomes=acked.outcomes)
-        fetch = unary_fetch(frame)
-        fetched = await call("WorkerService/FetchBatch", fetch, pb.FetchBatchResponse, timeout=_WAIT_MAX_S + _ANSWER_S)
-        return pb.LifecycleStreamResponse(jobs=fetched.jobs)
+    def fail(self, error: BaseException) -> None:
+        """Stops the worker, because the server rejects it for good."""
+        ...
 
 
-class Fetcher:
-    """Fetches as many jobs as there is room for. One frame is open at a time.
+@dataclass(slots=True, eq=False)
+class _Exchange:
+    """A frame that is on its way, and the responses to its acknowledgements."""
 
-    Everything but `_run` is called on the event loop.
+    frame: pb.LifecycleStreamRequest
+    wire: Cancellable
+    settled: list[tuple[pb.AckBatchItem, pb.AckOutcome, CorvoError | None]] = field(default_factory=list)
+
+
+class FrameLoop:
+    """Keeps at most one fetch and one frame with acknowledgements on their way. Usually they are the same frame.
+
+    It fetches only when no acknowledgement is left waiting, which bounds the results that a worker holds in memory.
     """
 
     def __init__(
-        self,
-        line: FrameLine,
-        options: WorkerOptions,
-        queues: Sequence[str],
-        granted: Callable[[Sequence[pb.FetchBatchJob]], None],
-        ended: Callable[[Exception | None], None],
+        self, connection: Connection, servers: Servers, options: WorkerOptions, queues: Collection[str], jobs: Jobs
     ) -> None:
-        self._line = line
+        self._connection = replace(connection, tries=1)
+        self._servers = servers
         self._options = options
-        self._queues = list(queues)
-        self._granted = granted
-        self._ended = ended
+        self._queues = deque(queues)
+        self._jobs = jobs
         self._loop = asyncio.get_running_loop()
-        self._changed = threading.Condition()
-        self._room = 0
-        self._on_the_way = 0
-        self._stopping = False
-        self._backoff = line.backoff
+        self._threads = Threads("corvo-frames")
+        self._acks: deque[pb.AckBatchItem] = deque()
+        self._exchanges: set[_Exchange] = set()
+        self._fetch: _Exchange | None = None
+        self._acking: _Exchange | None = None
+        self._is_woken = False
+        self._is_ended = False
         self.answered_at = 0.0
-        self._thread = threading.Thread(target=self._serve, name="corvo-fetch", daemon=True)
 
-    def start(self) -> None:
-        """Starts the thread."""
-        self._thread.start()
+    @property
+    def is_fetching(self) -> bool:
+        """Whether jobs may still arrive."""
+        return any(exchange.frame.fetch_count for exchange in self._exchanges)
 
-    def set_room(self, room: int) -> None:
-        """So many more jobs may come, not counting those that are on their way from this thread to the event loop."""
-        with self._changed:
-            self._room = room
-            self._changed.notify()
+    def acknowledge(self, item: pb.AckBatchItem) -> None:
+        """Sends an acknowledgement with the next frame."""
+        self._acks.append(item)
+        self.wake()
 
-    def taken(self, jobs: int) -> None:
-        """The event loop has so many jobs of this thread. Until `set_room` they take the room that was left."""
-        with self._changed:
-            self._on_the_way -= jobs
-            self._room -= jobs
+    def add_queue(self, queue: str) -> None:
+        """Fetches from another queue at once. A fetch that is waiting runs out, since it may be getting a job."""
+        self._queues.append(queue)
+        self._fetch = None
+        self.wake()
 
-    def stop(self, patience: float) -> None:
-        """No new frame. The open one gets `patience` seconds, because its jobs may be granted already."""
-        with self._changed:
-            self._stopping = True
-            self._changed.notify()
-        self._loop.call_later(patience, self._line.wire.end)
+    def wake(self) -> None:
+        """Sends a frame if there is something to send, after the other work of this turn of the event loop."""
+        if not self._is_woken:
+            self._is_woken = True
+            self._loop.call_soon(self._send)
 
-    def _serve(self) -> None:
-        error = None
+    def stop_waiting(self) -> None:
+        """Cancels the fetches that wait for a job."""
+        for exchange in self._exchanges:
+            if not exchange.frame.acks:
+                exchange.wire.end()
+
+    def end(self) -> None:
+        """Cancels all frames. Jobs whose acknowledgement has no response are left to their leases."""
+        self._is_ended = True
+        for exchange in self._exchanges:
+            exchange.wire.end()
+        self._threads.close()
+
+    def _send(self) -> None:
+        self._is_woken = False
+        if self._acking or self._is_ended:
+            return
+        acks = self._next_acks()
+        count, free_slots = (0, 0) if self._fetch or self._acks else self._jobs.demand()
+        if not acks and not free_slots:
+            return
+        options = self._options
+        frame = pb.LifecycleStreamRequest(worker_id=options.worker_id, acks=acks, retry_id=new_request_id())
+        exchange = _Exchange(frame, Cancellable(self._servers))
+        if acks:
+            self._acking = exchange
+        else:
+            fill(frame, wait_ms=max(1, round(options.wait * 1000)))
+        if count:
+            self._fetch = exchange
+            frame.queues.extend(self._queues)
+            fill(frame, hostname=options.hostname, lease_duration=options.lease)
+            fill(frame, fetch_count=min(count, 10_000), free_slots=free_slots)
+            if options.order == "fair":
+                self._queues.rotate(-1)
+        self._exchanges.add(exchange)
+        self._threads.submit(partial(self._deliver, exchange, frame), partial(self._delivered, exchange))
+
+    def _next_acks(self) -> list[pb.AckBatchItem]:
+        items: list[pb.AckBatchItem] = []
+        size = 0
+        while self._acks and len(items) < _ACKS_MAX:
+            size += self._acks[0].ByteSize()
+            if items and size > _ACK_BYTES_MAX:
+                break
+            items.append(self._acks.popleft())
+        return items
+
+    def _delivered(self, exchange: _Exchange, _: None, error: BaseException | None) -> None:
+        self._exchanges.discard(exchange)
+        if self._fetch is exchange:
+            self._fetch = None
+        if self._acking is exchange:
+            self._acking = None
+        for settled in exchange.settled:
+            self._jobs.settled(*settled)
+        if error and not exchange.wire.ended:
+            self._jobs.fail(error)
+        self._jobs.proceed()
+
+    # The methods below run in a thread.
+
+    def _deliver(self, exchange: _Exchange, frame: pb.LifecycleStreamRequest) -> None:
+        """If the frame is rejected for good, sends its acknowledgements in halves until the cause is alone."""
+        acks = list(frame.acks)
         try:
-            self._run()
-        except Exception as thrown:  # noqa: BLE001 - raised by `run` of the worker
-            error = thrown
-        post(self._loop, self._ended, error)
+            answer = self._answer(frame, exchange.wire)
+        except CorvoError as error:
+            if not acks or error.reason == "CANCELLED":
+                raise
+            if len(acks) == 1 and not frame.fetch_count:
+                exchange.settled.append((acks[0], pb.ACK_OUTCOME_REFUSED, error))
+                return
+            for half in filter(None, (acks[: len(acks) // 2], acks[len(acks) // 2 :])):
+                part = pb.LifecycleStreamRequest(worker_id=frame.worker_id, acks=half, retry_id=new_request_id())
+                self._deliver(exchange, part)
+            return
+        if answer.jobs:
+            self._jobs.granted(answer.jobs)
+        errors = map(frame_error, answer.ack_errors)
+        for ack, outcome in zip(acks, answer.outcomes, strict=True):
+            exchange.settled.append((ack, outcome, next(errors, None) if outcome == pb.ACK_OUTCOME_REFUSED else None))
 
-    def _run(self) -> None:
-        frame: pb.LifecycleStreamRequest | None = None
-        sent_at, failures = 0.0, 0
-        beat = self._options.lease / 3
-        while (room := self._next_room()) > 0:
-            # A frame without an answer goes again unchanged, and the same jobs come back.
-            if frame is None:
-                frame, sent_at = self._frame(room), time.monotonic()
+    def _answer(self, frame: pb.LifecycleStreamRequest, wire: Cancellable) -> pb.LifecycleStreamResponse:
+        """Resends the frame unchanged until it has a response: it counts once, and the same jobs come back."""
+        connection, options = replace(self._connection, wire=wire), self._options
+        sent_at, failures = time.monotonic(), 0
+        while True:
             try:
-                jobs: Sequence[pb.FetchBatchJob] = self._line.exchange(frame).jobs
-                if jobs and failures and time.monotonic() - sent_at > beat:
-                    jobs = self._line.confirmed(jobs, beat)
+                answer = run(connection.exchange(frame, frame.wait_ms / 1000 + _ANSWER_S))
+                if not frame.acks and answer.HasField("fetch_error"):  # with acks, the next frame finds it again
+                    raise frame_error(answer.fetch_error)
+                if answer.jobs and failures and time.monotonic() - sent_at > options.lease / 3:
+                    self._drop_expired(answer, connection)
+                self.answered_at = time.monotonic()
+                return answer
             except CorvoError as error:
-                if self._line.wire.ended:
-                    return
-                if final(error):
+                if frame.acks and error.code in ("unauthenticated", "permission_denied"):
+                    post(self._loop, self._jobs.fail, error)  # the results still get their chance while it drains
+                elif final(error):
                     raise
-                longest = self._options.lease / _TRIES_PER_LEASE
-                wait = max(error.retry_after or 0.0, min(longest, self._backoff.wait(failures)))
+                backoff = min(options.lease / _TRIES_PER_LEASE, connection.backoff.wait(failures))
+                wait = max(error.retry_after or 0.0, backoff)
                 failures += 1
-                self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="fetch"))
-                self._line.wire.back_off(wait, error.retry_after)
-                continue
-            frame, failures = None, 0
-            self.answered_at = time.monotonic()
-            if jobs:
-                with self._changed:
-                    self._on_the_way += len(jobs)
-                self._granted(jobs)
+                detail = "ack" if frame.acks else "fetch"
+                options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail=detail))
+                wire.back_off(wait, error.retry_after)
 
-    def _next_room(self) -> int:
-        """Waits for room, and right after an answer also for half of the hands. 0: the worker stops."""
-        half = (self._options.concurrency + self._options.prefetch) / 2
-        with self._changed:
-            while not self._stopping:
-                room = self._room - self._on_the_way
-                gathering = self.answered_at + _GATHER_S - time.monotonic()
-                if room >= half or (room > 0 and gathering <= 0):
-                    return min(room, 10_000)
-                self._changed.wait(gathering if gathering > 0 else None)
-            return 0
+    def _drop_expired(self, answer: pb.LifecycleStreamResponse, connection: Connection) -> None:
+        """Renews leases that may have been granted long ago, and removes the jobs that are no longer this worker's.
 
-    def _frame(self, room: int) -> pb.LifecycleStreamRequest:
-        request = pb.LifecycleStreamRequest(
-            queues=self._queues,
-            worker_id=self._options.worker_id,
-            hostname=self._options.hostname,
-            lease_duration=self._options.lease,
-            fetch_count=room,
-            wait_ms=max(1, round(self._options.wait * 1000)),
-            retry_id=new_request_id(),
-        )
-        if self._options.order == "fair":
-            self._queues.append(self._queues.pop(0))
-        return request
+        Only the server knows: leases stand still while it is away.
+        """
+        fences = {job.job_id: Heartbeat(fence=job.fence, lease=job.lease_duration) for job in answer.jobs}
+        leases = run(WorkCalls(connection).beat(fences, None, self._options.lease / 3)).jobs
+        for at in reversed(range(len(answer.jobs))):
+            lease = leases.get(answer.jobs[at].job_id)
+            if lease and not lease.ok:
+                del answer.jobs[at]

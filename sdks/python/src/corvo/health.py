@@ -11,8 +11,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 class Health:
     """Serves `/livez`, `/readyz` and `/metrics` from threads of its own, so that a blocked event loop can be seen.
 
-    `/livez` fails after 10 leases of a silent event loop, never because the server is away. `/readyz` needs an answer
-    of the server within the last minute.
+    `/livez` fails after 10 leases of a silent event loop, or when as many handlers are stuck as the worker has slots,
+    but never because the server is away. `/readyz` needs an answer of the server within the last minute.
     """
 
     def __init__(

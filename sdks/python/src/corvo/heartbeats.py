@@ -8,7 +8,7 @@ import sysconfig
 import threading
 import time
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import replace
 from types import FrameType
@@ -19,8 +19,8 @@ from .connection import SDK_NAME, SDK_VERSION, Connection
 from .delivery import Standing
 from .errors import CorvoError
 from .servers import Servers
-from .threads import post
-from .wire import Cancellable, run
+from .threads import post, run
+from .wire import Cancellable
 from .work_calls import HEARTBEATS_PER_CALL, Heartbeat, WorkCalls
 from .worker_options import WorkerEvent, WorkerOptions
 
@@ -46,7 +46,7 @@ class Heartbeats:
         connection: Connection,
         servers: Servers,
         options: WorkerOptions,
-        queues: Sequence[str],
+        queues: Collection[str],
         held: dict[str, Held],
         ordered: Callable[[str], None],
     ) -> None:
@@ -131,14 +131,15 @@ class Heartbeats:
         """What operators see. Queues that are too long to say are left out: no heartbeat may be refused for them."""
         if not self._options.worker_id:
             return None
-        fits = sum(len(queue.encode()) + 66 for queue in self._queues) <= 4096  # with the namespace before each
+        queues = list(self._queues)  # the event loop may add one meanwhile
+        fits = sum(len(queue.encode()) + 66 for queue in queues) <= 4096  # with the namespace before each
         return pb.WorkerFacts(
             worker_id=self._options.worker_id,
             hostname=self._options.hostname,
             sdk=SDK_NAME,
             sdk_version=SDK_VERSION,
             slots=self._options.concurrency,
-            queues=self._queues if fits else (),
+            queues=queues if fits else (),
             capabilities=("quiet", "stop"),
             leaving=leaving,
         )

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 In = TypeVar("In")
 Out = TypeVar("Out")
 State = TypeVar("State")
-Priority = Literal["normal", "high", "critical"]
+Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
 OnError = Callable[[Exception], Outcome | None]
 """Maps an exception to an outcome. None: the job's back-off."""
 
@@ -32,7 +32,7 @@ class JobOptions(TypedDict, total=False):
     """Options of a job. Durations are seconds or a `timedelta`, up to 366 days.
 
     Attributes:
-        priority: Default `normal`.
+        priority: `critical`, `high`, `normal` (the default), or lower priorities from `"3"` to the lowest, `"9"`.
         max_attempts: Attempts in total, 0 to 1,000,000. Default 3.
         backoff: How the wait grows from one failed attempt to the next. Default `equal_jitter`: a random time between
             half and all of the `exponential` wait. `full_jitter` waits between 0 and all of it.
@@ -53,6 +53,7 @@ class JobOptions(TypedDict, total=False):
         chain: Jobs that follow this one.
         agent: Makes it an agent job, which runs in iterations.
         traceparent: W3C trace context for the worker. Default: that of the active OpenTelemetry span.
+        callback_url: A URL of up to 2,048 bytes that receives a POST when the job is completed, dead or cancelled.
     """
 
     priority: Priority
@@ -74,16 +75,38 @@ class JobOptions(TypedDict, total=False):
     chain: Chain
     agent: Agent
     traceparent: str
+    callback_url: str
 
 
 class EnqueueOptions(JobOptions, total=False):
-    """Options of one job: those of `JobOptions`, and `request_id`.
+    """Options of one job: those of `JobOptions`, and those that make no sense as defaults.
 
     Attributes:
         request_id: Up to 128 bytes: within an hour the same ID adds one job, however often it is sent. Default: random.
+        idempotency_key: Up to 255 bytes. For 24 hours, another enqueue with this key adds nothing and returns the first
+            job, whatever its payload and options.
+        ending: Stores a job that another system has already processed. No worker gets it.
     """
 
     request_id: str
+    idempotency_key: str
+    ending: Ending
+
+
+@dataclass(frozen=True, slots=True)
+class Ending:
+    """How a job ended in another system.
+
+    Attributes:
+        result: The result of a completed job, at most 256 KiB as JSON.
+        error: Why the job is dead or cancelled.
+        attempts: How many attempts it had.
+    """
+
+    state: Literal["completed", "dead", "cancelled"]
+    result: Any = MISSING
+    error: str = ""
+    attempts: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +129,9 @@ class Step:
     """One job of a chain.
 
     `payload` must be an object; the server adds `previous_job_id` and `previous_result` to it.
+
+    The job gets the options of its definition. Options that tie a job to others or to a point in time, such as
+    `unique_key`, `depends_on` and `scheduled_at`, cannot apply to it, and raise `ValueError`.
     """
 
     job: JobDefinition[Any, Any] | str
@@ -133,7 +159,7 @@ class Enqueued:
 
     Attributes:
         id: ID of the job. For a duplicate: of the job that holds the unique key.
-        status: `pending`, `scheduled` or `duplicate`.
+        status: `pending`, `scheduled`, `duplicate`, or `ended` with the option `ending`.
     """
 
     id: str

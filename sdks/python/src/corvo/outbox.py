@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, TypeVar, Unpack
 
 from google.protobuf.json_format import MessageToDict
 
-from .job import JobDefinition, JobOptions
+from .job import EnqueueOptions, JobDefinition
 from .requests import enqueue_request
 
 __all__ = ["Row", "add", "add_async", "row"]
@@ -37,7 +37,7 @@ class Row(NamedTuple):
     job: str
 
 
-def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> str:
+def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
     """Inserts a job through your transaction, and returns the key of its row. It never commits or rolls back.
 
     Args:
@@ -59,7 +59,7 @@ def add(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpa
     return values.key
 
 
-async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> str:
+async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> str:
     """Like `add`, for a connection of psycopg or asyncpg, or SQLAlchemy's `AsyncSession` or `AsyncConnection`."""
     values = row(job, payload, **options)
     result = _insert(tx, values)
@@ -68,7 +68,7 @@ async def add_async(tx: Any, job: JobDefinition[In, Any] | str, payload: In, **o
     return values.key
 
 
-def row(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[JobOptions]) -> Row:
+def row(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Row:
     """Returns the values of a row, so that you can insert it with any library. Arguments and errors are as in `add`."""
     request = enqueue_request(job, payload, options)
     if request.request_id:

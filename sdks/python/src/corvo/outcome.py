@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -26,6 +27,14 @@ class Usage:
     model: str = ""
     provider: str = ""
     cost_usd: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Artifact:
+    """A file that belongs to a job's result. `url` says where it is, or is a `data:` URL with its content."""
+
+    name: str
+    url: str
 
 
 class Outcome(Exception):
@@ -108,15 +117,24 @@ class Release(Outcome):
 
 
 class Done(Outcome):
-    """The job is completed. Any value that is no outcome means the same; this one can also report usage.
+    """The job is completed. Any value that is no outcome means the same; this one can also report usage and files.
 
     Args:
         result: The job's result.
         usage: What this attempt used.
         checkpoint: Stored with the job. Default: the stored one stays.
+        artifacts: Up to 100 files that belong to the result. Their names and URLs have at most 256 KiB together.
     """
 
-    def __init__(self, result: Any = None, *, usage: Usage | None = None, checkpoint: Any = MISSING) -> None:
+    def __init__(
+        self,
+        result: Any = None,
+        *,
+        usage: Usage | None = None,
+        checkpoint: Any = MISSING,
+        artifacts: Sequence[Artifact] = (),
+    ) -> None:
+        self.artifacts = artifacts
         self.result, self.usage, self.checkpoint = result, usage, checkpoint
         super().__init__("done")
 

@@ -2,14 +2,18 @@
 
 JSON types, dataclasses of them, `Literal` and `TypedDict` are checked here. Any other type (dates, decimals, enums,
 models) is left to pydantic, and without pydantic refused when the job is defined.
+
+A payload that would not reach its handler unchanged is rejected before it is sent.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import json
+import math
 import types
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, Generic, Literal, TypeVar, Union, get_args, get_origin, get_type_hints, is_typeddict
 
@@ -17,6 +21,11 @@ from .errors import error_of
 
 T = TypeVar("T")
 _Check = Callable[[Any, str], Any]
+_Known = dict[Any, _Check]
+"""The checks of the classes that were already met, so that a class can contain itself."""
+_MASK = "**********"
+"""What pydantic writes in place of a secret."""
+_SCALARS = frozenset({str, int, bool, type(None)})
 
 
 class _Missing:
@@ -72,19 +81,27 @@ class Codec(Generic[T]):
     def __init__(self, declared: Any, what: str) -> None:
         self.what = what
         self._takes_all = declared in (Any, object)
+        self._declared = declared
         self.encode: Callable[[T], str] = partial(json_text, what=what)
         self.decode: Callable[[str], T] = self._decode
         try:
-            self._check = _checker(declared)
+            self._check = _checker(declared, {})
         except _Unsupported as unsupported:
             self._use_pydantic(declared, unsupported)
 
     def checked(self, value: T) -> str:
-        """JSON of a value. Raises `ValueError`, with the field, if `decode` would refuse it."""
+        """JSON of a value. Raises `ValueError`, with the field, if `decode` would reject it or return another value."""
         text = self.encode(value)
-        if not self._takes_all:
-            self.decode(text)
+        if self._takes_all:
+            _reject_other_keys(value, self.what)
+        else:
+            _reject_changes(value, self.decode(text), self.what)
         return text
+
+    def has_field(self, names: Iterable[str]) -> bool:
+        """Whether the type is a class with one of these fields."""
+        classes = getattr(self._declared, "__mro__", ())
+        return any(name in getattr(one, "__annotations__", ()) for one in classes for name in names)
 
     def _decode(self, text: str) -> T:
         value: T = self._check(json.loads(text), self.what)
@@ -97,8 +114,14 @@ class Codec(Generic[T]):
             hint = "use JSON types and dataclasses of them, or install corvo-sdk[pydantic]"
             raise TypeError(f"{self.what}: {unsupported} has no JSON; {hint}") from None
         adapter: TypeAdapter[T] = TypeAdapter(declared)
-        self.encode = lambda value: adapter.dump_json(value, by_alias=True).decode()
-        self.decode = adapter.validate_json
+
+        def encode(value: T) -> str:
+            text = adapter.dump_json(value, by_alias=True).decode()
+            if _MASK in text:
+                _reject_secrets(value, self.what)
+            return text
+
+        self.encode, self.decode = encode, adapter.validate_json
 
 
 def _fields(value: object) -> dict[str, Any]:
@@ -107,11 +130,83 @@ def _fields(value: object) -> dict[str, Any]:
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     dump = getattr(value, "model_dump", None)
     if callable(dump):
-        return dict(dump(mode="json", by_alias=True))
+        fields = dict(dump(mode="json", by_alias=True))
+        if _MASK in repr(fields):
+            _reject_secrets(value, type(value).__name__)
+        return fields
     raise TypeError(f"a {type(value).__name__} has no JSON")
 
 
-def _checker(declared: Any) -> _Check:
+def _parts(value: Any) -> Mapping[Any, Any] | None:
+    """Returns what a container, a dataclass or a pydantic model holds, by key. None: it is a single value."""
+    if isinstance(value, Mapping):
+        return value
+    if isinstance(value, (list, tuple)):
+        return dict(enumerate(value))
+    if dataclasses.is_dataclass(value):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    return dict(value) if hasattr(value, "model_dump") else None
+
+
+def _inside(where: str, key: object) -> str:
+    return f"{where}.{key}" if isinstance(key, str) else f"{where}[{key!r}]"
+
+
+def _reject_secrets(value: Any, where: str) -> None:
+    if hasattr(value, "get_secret_value") and value.get_secret_value() != _MASK:
+        remedy = (
+            "Send the ID of the secret instead, or add a field serializer that reveals it: jobs are stored as text."
+        )
+        raise ValueError(f"{where} is a secret, which would arrive as {_MASK}. {remedy}")
+    for key, part in (_parts(list(value) if isinstance(value, (set, frozenset)) else value) or {}).items():
+        _reject_secrets(part, _inside(where, key))
+
+
+def _reject_other_keys(value: Any, where: str) -> None:
+    """`json.dumps` would silently turn a key like 1 or None into a string."""
+    if type(value) in _SCALARS or hasattr(value, "model_dump"):
+        return
+    is_mapping = isinstance(value, dict)
+    for key, part in (value if is_mapping else _parts(value) or {}).items():
+        if is_mapping and not isinstance(key, str):
+            raise ValueError(f"{where} has the key {key!r}, which would arrive as a string. Use strings as keys.")
+        if type(part) not in _SCALARS:
+            _reject_other_keys(part, _inside(where, key))
+
+
+def _reject_changes(sent: Any, received: Any, where: str) -> None:
+    """Compares a value with what its handler would get. A tuple may become a list."""
+    if _is_same(sent, received):
+        return
+    if isinstance(sent, Mapping) and not isinstance(received, Mapping):
+        return  # the caller gave the JSON form of a class, which is meant to be converted
+    parts, arrived = _parts(sent), _parts(received)
+    if parts is not None and arrived is not None:
+        for key, part in parts.items():
+            if key not in arrived:
+                raise ValueError(f"{_inside(where, key)} would not arrive, because the declared type does not keep it")
+            _reject_changes(part, arrived[key], _inside(where, key))
+    elif type(sent) is not type(received) or _has_equality(type(sent)):
+        remedy = "Declare its exact type, and check its validators and serializers."
+        raise ValueError(f"{where} would change from {sent!r:.40} to {received!r:.40} on its way. {remedy}")
+
+
+def _has_equality(kind: Any) -> bool:
+    return kind.__eq__ is not object.__eq__
+
+
+def _is_same(sent: Any, received: Any) -> bool:
+    if isinstance(sent, datetime) and isinstance(received, datetime) and sent.tzinfo and received.tzinfo:
+        return sent - received == timedelta(0)  # `==` is false in the hour that daylight saving time repeats
+    if isinstance(sent, float) and isinstance(received, float) and math.isnan(sent):
+        return math.isnan(received)
+    try:
+        return bool(sent == received)
+    except (TypeError, ValueError):  # arrays compare element by element
+        return type(sent) is type(received)
+
+
+def _checker(declared: Any, known: _Known) -> _Check:
     """A function that checks a parsed value, and makes dataclasses of objects."""
     if declared in (Any, object):
         return lambda value, _: value
@@ -125,23 +220,28 @@ def _checker(declared: Any) -> _Check:
         return partial(_exactly, declared)
     origin, arguments = get_origin(declared), get_args(declared)
     if origin is list:
-        return partial(_list, _checker(arguments[0]))
+        return partial(_list, _checker(arguments[0], known))
     if origin in (dict, Mapping) and arguments[0] is str:
-        return partial(_dict, _checker(arguments[1]))
+        return partial(_dict, _checker(arguments[1], known))
     if origin is Literal:
         return partial(_literal, arguments)
     if origin in (Union, types.UnionType):
-        return _union(arguments)
-    return _object(declared)
+        return _union(arguments, known)
+    if not isinstance(declared, type):
+        raise _Unsupported(str(declared))
+    if declared not in known:
+        known[declared] = lambda value, where: known[declared](value, where)  # for its own fields, until it is complete
+        known[declared] = _object(declared, known)
+    return known[declared]
 
 
-def _object(declared: Any) -> _Check:
+def _object(declared: Any, known: _Known) -> _Check:
     """A dataclass or a `TypedDict`."""
-    is_data = isinstance(declared, type) and dataclasses.is_dataclass(declared)
+    is_data = dataclasses.is_dataclass(declared)
     if hasattr(declared, "__pydantic_validator__") or not (is_data or is_typeddict(declared)):
-        raise _Unsupported(getattr(declared, "__name__", str(declared)))
+        raise _Unsupported(declared.__name__)
     try:
-        hints = get_type_hints(declared, include_extras=True)
+        hints = get_type_hints(declared, localns={one.__name__: one for one in known}, include_extras=True)
     except NameError as error:
         raise TypeError(f"{declared.__name__}: {error}; its types must be known where it is defined") from None
     if is_typeddict(declared):
@@ -152,11 +252,11 @@ def _object(declared: Any) -> _Check:
             for name, word in said.items()
             if word == "Required" or (name in declared.__required_keys__ and word != "NotRequired")
         )
-        return partial(_members, dict, {name: _checker(_bare(hint)) for name, hint in hints.items()}, required)
+        return partial(_members, dict, {name: _checker(_bare(hint), known) for name, hint in hints.items()}, required)
     fields = [field for field in dataclasses.fields(declared) if field.init]
     missing = dataclasses.MISSING
     needed = frozenset(f.name for f in fields if f.default is missing and f.default_factory is missing)
-    return partial(_members, declared, {field.name: _checker(hints[field.name]) for field in fields}, needed)
+    return partial(_members, declared, {field.name: _checker(hints[field.name], known) for field in fields}, needed)
 
 
 def _bare(hint: Any) -> Any:
@@ -164,9 +264,9 @@ def _bare(hint: Any) -> Any:
     return get_args(hint)[0] if getattr(get_origin(hint), "_name", "") in ("Required", "NotRequired") else hint
 
 
-def _union(members: tuple[Any, ...]) -> _Check:
+def _union(members: tuple[Any, ...], known: _Known) -> _Check:
     """Several types of which at most one is an object, so that it is clear which one is meant."""
-    checks = [_checker(member) for member in members]
+    checks = [_checker(member, known) for member in members]
     if sum(isinstance(member, type) and member not in _PLAIN for member in members) > 1:
         raise _Unsupported(" | ".join(getattr(member, "__name__", str(member)) for member in members))
 
@@ -204,6 +304,8 @@ def _exactly(kind: type, value: Any, where: str) -> Any:
 
 
 def _number(value: Any, where: str) -> Any:
+    if type(value) is int and abs(value) > 2**53:
+        return value  # a float would lose digits
     if type(value) in (int, float):
         return float(value)
     raise _wrong(where, "a number", value)

@@ -22,11 +22,13 @@ from .attempt import AroundJob, attempt, call_handler, described
 from .connection import Connection
 from .delivery import Job, Standing, SyncJob
 from .errors import CorvoError, JobCancelledError
+from .http1 import Metadata
 from .job import JobDefinition
 from .outcome import Failed, Outcome, Release
-from .process_group import kill_group, lead_group
+from .process_group import kill_group, lead_group, reap_group
 from .signals import accept_signals, handling, held_back
-from .wire import Metadata, Wire, run
+from .threads import run
+from .wire import Wire
 
 Response = TypeVar("Response", bound=Message)
 _JOBS_MAX = 1_000
@@ -80,8 +82,10 @@ class Processes:
 
     def close(self) -> None:
         """Kills all processes. Jobs that still run were given back."""
-        for process in (*self._idle, *self._busy):
+        for process in (*self._busy,):
             process.cancel("")
+        while self._idle:
+            self._idle.pop().kill()
 
 
 class _Process:
@@ -100,6 +104,7 @@ class _Process:
         while True:
             message = self._pipe.recv()
             if isinstance(message, Outcome):
+                reap_group(self._process, killed=False)
                 return message
             answer = _forward(job.connection, *message)
             if isinstance(answer, StepResponse) and answer.state != "active":
@@ -117,6 +122,7 @@ class _Process:
     def kill(self) -> None:
         kill_group(self._process)
         self._process.join()
+        reap_group(self._process, killed=True)
         self._pipe.close()
 
     @property

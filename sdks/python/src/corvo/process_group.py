@@ -62,3 +62,19 @@ def _exists(pid: int) -> bool:
     except OSError as error:
         return not isinstance(error, ProcessLookupError)
     return True
+
+
+def reap_group(leader: BaseProcess, *, killed: bool) -> None:
+    """Collects the ended processes of a handler's group that have become children of the worker.
+
+    Orphans become its children if it is PID 1, as in a container, and would stay zombies. With `killed`, the group
+    was killed and its leader was joined, and this waits for the rest.
+    """
+    assert leader.pid
+    if not hasattr(os, "waitid") or (killed and _exists(leader.pid)):
+        return
+    options = os.WEXITED | os.WNOWAIT | (0 if killed else os.WNOHANG)
+    with suppress(ChildProcessError):
+        # The leader is left to `multiprocessing`, which needs its exit code.
+        while (ended := os.waitid(os.P_PGID, leader.pid, options)) and ended.si_pid != leader.pid:
+            os.waitpid(ended.si_pid, 0)

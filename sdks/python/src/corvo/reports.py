@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 from typing import Any, Literal
 
 from .attempt import described
@@ -10,9 +11,17 @@ from .client import Client
 from .delivery import Job
 from .errors import CorvoError
 from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze
+from .payload import MISSING
 from .requests import new_request_id
 from .retry import Backoff
 from .worker_options import WorkerEvent
+
+_SHORT_TEXT_MAX = 200
+"""If a proxy rejects an error and its backtrace as too large, this many characters of the error are sent."""
+
+
+class Unstarted(Release):
+    """The worker gives back a job that it has fetched but not started."""
 
 
 async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> WorkerEvent:
@@ -25,7 +34,7 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
             kind = await _report(client, job, outcome, request_id)
             return WorkerEvent(kind, job=job, error=cause)
         except CorvoError as refused:
-            if refused.code == "invalid_argument" and isinstance(outcome, (Snooze, Release)):  # its checkpoint
+            if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
             if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
                 return WorkerEvent("report_refused", job=job, error=refused)
@@ -43,6 +52,7 @@ async def _report(
             checkpoint=outcome.checkpoint,
             delay=delay,
             reason=reason,
+            unstarted=isinstance(outcome, Unstarted),
             request_id=request_id,
         )
         return "released"
@@ -51,13 +61,17 @@ async def _report(
         await client.release(job.id, fence=job.fence, cancel=True, reason=reason, request_id=request_id)
         return "released"
     text, backtrace = described(outcome)
-    await client.fail(
+    fail = partial(
+        client.fail,
         job.id,
-        text,
-        backtrace=backtrace,
         fence=job.fence,
         retry_after=outcome.after if isinstance(outcome, Retry) else None,
         final=isinstance(outcome, Discard),
-        request_id=request_id,
     )
+    try:
+        await fail(text, backtrace=backtrace, request_id=request_id)
+    except CorvoError as error:
+        if error.reason != "TOO_LARGE":
+            raise
+        await fail(text[:_SHORT_TEXT_MAX], request_id=f"{request_id}-short")
     return "failed"

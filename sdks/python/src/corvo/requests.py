@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import math
-import uuid
-from collections.abc import Sequence
-from typing import Any
+import os
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, get_args
 
 from corvo.v1 import worker_pb2 as pb
 
 from .durations import Duration, millis, moment, one_of, queue_name, seconds, short, whole
 from .errors import PayloadTooLargeError
-from .job import Agent, Chain, EnqueueOptions, JobDefinition, JobOptions, Step, with_defaults
-from .outcome import Usage
-from .payload import MISSING, json_text, object_json, optional_json
+from .job import Agent, Chain, Ending, JobDefinition, JobOptions, Priority, Step, with_defaults
+from .outcome import Artifact, Usage
+from .payload import MISSING, Codec, object_json, optional_json
 from .trace import active_traceparent
 
-_PRIORITIES = ("normal", "high", "critical")
+_PRIORITIES = get_args(Priority)
+_ADDED_TO_STEPS = ("previous_job_id", "previous_result", "failed_job_id", "failed_step", "error")
+_LATER_OPTIONS = frozenset(
+    {"priority", "max_attempts", "backoff", "backoff_base", "backoff_max", "delay", "expire_after", "tags", "agent"}
+)
+"""The options that the server can keep for a job that it adds later."""
 _BACKOFFS = ("equal_jitter", "full_jitter", "exponential", "linear", "fixed", "none")
 DEFAULT_BACKOFF = "equal_jitter"
 """With jitter, jobs that failed together are not retried together. The server's own default has none."""
@@ -24,7 +30,7 @@ DEFAULT_BACKOFF = "equal_jitter"
 
 def new_request_id() -> str:
     """Random, 128 bits. The prefix promises the server that the request is repeated byte for byte."""
-    return f"corvo-sdk-{uuid.uuid4().hex}"
+    return f"corvo-sdk-{os.urandom(16).hex()}"
 
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:
@@ -32,75 +38,71 @@ def queue_of(job: JobDefinition[Any, Any] | str) -> str:
     return queue_name(job) if isinstance(job, str) else job.queue
 
 
-def payload_text(job: JobDefinition[Any, Any] | str, payload: Any, *, check: bool = False) -> str:
-    """JSON of a payload. Raises if it has none, and with `check` if the job's worker would refuse it.
-
-    Steps of chains cannot be checked, because the server adds fields to their payloads.
-    """
+def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
+    """JSON of a payload. Raises if it has none, or if the job's worker would reject it or get another value."""
     if payload is MISSING:
         return ""
+    return (_ANY_PAYLOAD if isinstance(job, str) else job.payload).checked(payload)
+
+
+_ANY_PAYLOAD: Codec[Any] = Codec(Any, "payload")
+
+
+def later_options(job: JobDefinition[Any, Any] | str) -> pb.JobOptions | None:
+    """The options of a definition, for a step of a chain or the callback of a batch."""
     if isinstance(job, str):
-        return json_text(payload, "payload")
-    return job.payload.checked(payload) if check else job.payload.encode(payload)
+        return None
+    if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
+        remedy = "Use a definition without that option here."
+        raise ValueError(f"job {job.queue!r} has {unusable}, which a chain step or a callback cannot have. {remedy}")
+    request = enqueue_request(job, MISSING, {})
+    known = pb.JobOptions.DESCRIPTOR.fields_by_name
+    return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in known})
 
 
 def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
     """The request for a job. Raises `ValueError` or `TypeError`, with the option's name, for what no server accepts."""
     options = with_defaults(job, given)
-    unknown = set(options) - _KNOWN
+    unknown = options.keys() - OPTION_FIELDS.keys()
     if unknown:
         raise TypeError(f"unknown option {', '.join(sorted(unknown))}; see EnqueueOptions")
     if "delay" in options and "scheduled_at" in options:
         raise ValueError("delay and scheduled_at exclude each other")
     request = pb.EnqueueRequest(
-        queue=queue_of(job),
-        payload_json=payload_text(job, payload, check=True),
-        priority=one_of("priority", options.get("priority", "normal"), _PRIORITIES) if "priority" in options else "",
-        unique_key=short("unique_key", options.get("unique_key", "")),
-        unique_period=math.ceil(seconds("unique_period", options.get("unique_period", 0))),
-        max_retries=whole("max_attempts", options["max_attempts"], 0, 1_000_000) if "max_attempts" in options else None,
-        retry_backoff=one_of("backoff", options.get("backoff", DEFAULT_BACKOFF), _BACKOFFS),
-        retry_base_delay=_duration("backoff_base", options.get("backoff_base")),
-        retry_max_delay=_duration("backoff_max", options.get("backoff_max")),
-        expire_after_ms=millis("expire_after", options.get("expire_after")),
-        delay_ms=millis("delay", options.get("delay")),
-        tags_json=object_json(options.get("tags"), "tags"),
-        checkpoint_json=optional_json(options.get("checkpoint", MISSING), "checkpoint"),
-        parent_id=options.get("parent_id", ""),
-        batch_id=options.get("batch_id", ""),
-        depends_on=options.get("depends_on", ()),
-        ignore_missing_dependencies=options.get("ignore_missing_dependencies", False),
-        traceparent=options.get("traceparent") or active_traceparent(),
-        request_id=short("request_id", options.get("request_id", ""), 128),
+        queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
     )
-    if "scheduled_at" in options:
-        request.scheduled_at.FromDatetime(moment("scheduled_at", options["scheduled_at"]))
-    if "chain" in options:
-        request.chain.CopyFrom(_chain(request.queue, options["chain"]))
-    if "agent" in options:
-        request.agent.CopyFrom(_agent(options["agent"]))
+    if options:
+        fields: dict[str, Any] = {}
+        for name, value in options.items():
+            field, convert = OPTION_FIELDS[name]
+            if value is not None or name == "checkpoint":
+                fields[field] = convert(name, value)
+        request.MergeFrom(pb.EnqueueRequest(**fields))
+        if request.chain.steps:
+            request.chain.steps[0].MergeFrom(pb.ChainStep(queue=request.queue))
+    if not request.traceparent and (active := active_traceparent()):
+        request.MergeFrom(pb.EnqueueRequest(traceparent=active))
     return request
 
 
-_KNOWN = EnqueueOptions.__optional_keys__
-
-
-def _duration(name: str, value: Duration | None) -> str:
+def _duration(name: str, value: Duration) -> str:
     """As text, because the numeric fields take 0 for "not given"; `inf` is no limit."""
-    if value is None:
-        return ""
     return "0s" if value == math.inf else f"{millis(name, value)}ms"
 
 
-def _chain(queue: str, chain: Chain) -> pb.Chain:
+def _chain(chain: Chain) -> pb.Chain:
+    """The first step stands for the job itself, whose queue the caller fills in."""
     if not chain.then:
         raise ValueError("chain: `then` has no step")
 
     def step(one: Step) -> pb.ChainStep:
-        return pb.ChainStep(queue=queue_of(one.job), payload_json=payload_text(one.job, one.payload))
+        # A payload that needs fields from the server is incomplete, so only the worker can check its type.
+        is_partial = not isinstance(one.job, str) and one.job.payload.has_field(_ADDED_TO_STEPS)
+        text = payload_text(queue_of(one.job) if is_partial and isinstance(one.payload, dict) else one.job, one.payload)
+        return pb.ChainStep(queue=queue_of(one.job), payload_json=text, options=later_options(one.job))
 
     return pb.Chain(
-        steps=[pb.ChainStep(queue=queue), *map(step, chain.then)],
+        steps=[pb.ChainStep(), *map(step, chain.then)],
         on_failure=step(chain.on_failure) if chain.on_failure else None,
         on_exit=step(chain.on_exit) if chain.on_exit else None,
     )
@@ -113,6 +115,48 @@ def _agent(agent: Agent) -> pb.AgentConfig:
         max_cost_usd=agent.max_cost_usd or 0,
         iteration_timeout="" if timeout is None else f"{millis('iteration_timeout', timeout)}ms",
     )
+
+
+def _ending(ending: Ending) -> pb.JobEnding:
+    result = optional_json(ending.result, "result")
+    return pb.JobEnding(state=ending.state, result_json=result, error=ending.error, attempts=ending.attempts)
+
+
+def _unchanged(_: str, value: Any) -> Any:
+    return value
+
+
+OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
+    "priority": ("priority", partial(one_of, words=_PRIORITIES)),
+    "max_attempts": ("max_retries", partial(whole, least=0, most=1_000_000)),
+    "backoff": ("retry_backoff", partial(one_of, words=_BACKOFFS)),
+    "backoff_base": ("retry_base_delay", _duration),
+    "backoff_max": ("retry_max_delay", _duration),
+    "delay": ("delay_ms", millis),
+    "scheduled_at": ("scheduled_at", moment),
+    "unique_key": ("unique_key", short),
+    "unique_period": ("unique_period", lambda name, value: math.ceil(seconds(name, value))),
+    "expire_after": ("expire_after_ms", millis),
+    "tags": ("tags_json", lambda name, value: object_json(value, name)),
+    "checkpoint": ("checkpoint_json", lambda name, value: optional_json(value, name)),
+    "parent_id": ("parent_id", _unchanged),
+    "batch_id": ("batch_id", _unchanged),
+    "depends_on": ("depends_on", _unchanged),
+    "ignore_missing_dependencies": ("ignore_missing_dependencies", _unchanged),
+    "chain": ("chain", lambda _, value: _chain(value)),
+    "agent": ("agent", lambda _, value: _agent(value)),
+    "traceparent": ("traceparent", _unchanged),
+    "callback_url": ("callback_url", _unchanged),
+    "request_id": ("request_id", partial(short, most=128)),
+    "idempotency_key": ("idempotency_key", short),
+    "ending": ("ending", lambda _, value: _ending(value)),
+}
+"""For each of `EnqueueOptions`, its field in the request, and a function that checks and converts its value."""
+
+
+def artifact_messages(artifacts: Sequence[Artifact]) -> list[pb.JobArtifact]:
+    """Artifacts as the server reads them."""
+    return [pb.JobArtifact(name=one.name, url=one.url) for one in artifacts]
 
 
 def usage_report(usage: Usage | None) -> pb.UsageReport | None:
@@ -154,7 +198,7 @@ def split(jobs: Sequence[pb.EnqueueRequest]) -> list[list[pb.EnqueueRequest]]:
 
 
 def refuse_longer(jobs: Sequence[pb.EnqueueRequest], bytes_max: int) -> None:
-    """Refuses a payload in the server's words. If it were sent, the connection would end with all its calls."""
+    """Rejects a payload as the server would, before any part of a long list is sent."""
     for at, one in enumerate(jobs):
         size = len(one.payload_json.encode())
         if size > bytes_max:

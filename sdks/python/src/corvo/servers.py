@@ -1,40 +1,26 @@
-"""Channels to the servers of a cluster."""
+"""The servers of a cluster, and which of them gets the calls."""
 
 from __future__ import annotations
 
 import os
+import ssl
+import tempfile
 import threading
 import time
-from collections.abc import Callable, Sequence
-from contextlib import nullcontext, suppress
+import weakref
+from collections.abc import Sequence
+from contextlib import closing, suppress
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
-import grpc
-
-from .errors import CorvoError, error_of
-from .leader_probe import Metadata, probe_leader
-from .requests import MESSAGE_BYTES_MAX
+from .endpoint import Endpoint
+from .errors import CorvoError, closed_error, unavailable
+from .http1 import Metadata
+from .leader_probe import probe_leader
 from .silence import SilenceWatch
-from .threads import threads_are_greenlets
 
-_OPTIONS = (
-    # A silent peer is noticed after 15 s, well within the shortest default lease.
-    ("grpc.keepalive_time_ms", 10_000),
-    ("grpc.keepalive_timeout_ms", 5_000),
-    ("grpc.http2.ping_timeout_ms", 5_000),  # otherwise a minute, whatever the line above says
-    ("grpc.http2.max_pings_without_data", 0),
-    ("grpc.max_send_message_length", MESSAGE_BYTES_MAX),
-    ("grpc.max_receive_message_length", -1),
-    # The client repeats calls by itself, with request IDs.
-    ("grpc.enable_retries", 0),
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.min_reconnect_backoff_ms", 5_000),
-    ("grpc.max_reconnect_backoff_ms", 2_000),
-)
 _LEAVE = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
 """No answer came, or the server ends, or it has not found a leader for a while."""
 _LOST_S = 10.0
@@ -55,11 +41,30 @@ class Tls:
     cert: bytes | None = None
     key: bytes | None = None
 
-    def credentials(self) -> Any:
-        """For a secure channel."""
+    def context(self) -> ssl.SSLContext:
+        """Loads the certificates. Raises `ValueError` if one is invalid."""
         ca = self.ca or _file("CORVO_CA_CERT")
-        cert = self.cert or _file("CORVO_CLIENT_CERT")
-        return grpc.ssl_channel_credentials(ca, self.key or _file("CORVO_CLIENT_KEY"), cert)
+        cert, key = self.cert or _file("CORVO_CLIENT_CERT"), self.key or _file("CORVO_CLIENT_KEY")
+        try:
+            context = ssl.create_default_context(cadata=ca.decode("ascii", "ignore") if ca else None)
+            if cert:
+                _load_certificate(context, cert + b"\n" + (key or b""))
+        except ssl.SSLError as error:
+            raise ValueError(f"tls: ca, cert and key must be in PEM, and the key must match: {error}") from None
+        context.set_alpn_protocols(["http/1.1"])
+        return context
+
+
+def _load_certificate(context: ssl.SSLContext, pem: bytes) -> None:
+    """Python reads a key only from a file. On Linux, that file stays in memory."""
+    if hasattr(os, "memfd_create") and Path("/proc/self/fd").is_dir():
+        with os.fdopen(os.memfd_create("corvo-key"), "wb", buffering=0) as file:
+            file.write(pem)
+            context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "client.pem").write_bytes(pem)
+        context.load_cert_chain(Path(folder, "client.pem"))
 
 
 def _file(name: str) -> bytes | None:
@@ -73,7 +78,7 @@ def addresses(urls: str | Sequence[str]) -> list[str]:
     found = [url.strip().rstrip("/") for url in given]
     for url in found:
         if not _is_address(url):
-            raise ValueError(f"url: {url!r} is not an address like http://localhost:8080")
+            raise ValueError(f"url: {url!r} is not an address like http://localhost:8080 or https://example.com/corvo")
     if not found:
         raise ValueError("url: the list has no address")
     return found
@@ -82,7 +87,8 @@ def addresses(urls: str | Sequence[str]) -> list[str]:
 def _is_address(url: str) -> bool:
     try:
         parts = urlsplit(url)
-        return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0 and not parts.path
+        has_extras = parts.query or parts.fragment or parts.username is not None
+        return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0 and not has_extras
     except ValueError:
         return False
 
@@ -92,163 +98,124 @@ def _is_tls(url: str) -> bool:
 
 
 class Servers:
-    """Chooses the node of a cluster that gets the calls. Threads may share it.
+    """Chooses the node of a cluster that gets the calls. Threads may share it, and it survives a fork.
 
     Any node takes any call, so the client stays with one until it fails or goes silent, and then moves on to another
     configured URL. It also moves to the leader of its namespace when a node names it, which saves the cluster from
     forwarding every call.
     """
 
-    def __init__(self, urls: Sequence[str], tls: Tls) -> None:
+    def __init__(self, urls: Sequence[str], tls: Tls, *, follow_leader: bool = True, http1_only: bool = False) -> None:
         self._urls = urls
-        self._tls = tls
-        self._lock = threading.Lock()
-        self._probing = threading.Lock()
+        self._follows_leader = follow_leader
+        self._open = partial(Endpoint, tls=cache(tls.context), http1_only=http1_only)
         self._current = urls[0]
         self._lost = ("", 0.0)
-        self._proxied = False
-        self._methods: dict[tuple[str, str, str], Any] = {}
-        self._channels: dict[str, Any] = {}
-        self._watches: dict[str, SilenceWatch | None] = {}
-        self._pid = os.getpid()
         self._closed = False
+        self._pid = os.getpid()
+        self._probing = threading.Lock()
+        self._endpoints = {url: self._open(url) for url in urls}
+        self._watches: dict[str, SilenceWatch] = {}
         self.answered_at = 0.0
         """When a server last answered a call, by `time.monotonic`."""
+        _all_servers.add(self)
+        weakref.finalize(self, _close_idle, self._endpoints).atexit = False
 
-    @property
-    def current(self) -> str:
-        """The server that takes calls now."""
-        return self._current
-
-    @property
-    def frame_metadata(self) -> Metadata:
-        """Asks the server to pass frames on, if the leader is out of reach from here."""
-        return (("x-corvo-proxy-stream", "1"),) if self._proxied else ()
-
-    def method(self, url: str, kind: str, path: str, response: Callable[[bytes], Any]) -> Any:
-        """A call of a server. `kind`: `unary_unary`, `unary_stream` or `stream_unary`."""
-        if self._closed:
-            raise error_of("the client is closed", reason="CANCELLED", code="canceled")
+    def current(self) -> Endpoint:
+        """Returns the server that takes calls now. Raises `CorvoError` if the client is closed."""
         self._forget_after_fork()
-        found = self._methods.get((url, kind, path))
-        if found is None:
-            with self._lock:
-                channel = self._channels.get(url) or self._open(url)
-                self._channels[url] = channel
-                make = getattr(channel, kind)
-                found = make(path, request_serializer=_bytes_of, response_deserializer=response)
-                self._methods[url, kind, path] = found
-        return found
+        url = self._current
+        endpoint = self._endpoints.get(url) or self._endpoints.setdefault(url, self._open(url))
+        if self._closed:
+            raise closed_error()
+        return endpoint
 
     def _forget_after_fork(self) -> None:
-        """Neither channels nor threads survive a fork."""
+        """A forked process has none of its parent's threads, and must not use its connections."""
         if self._pid != os.getpid():
-            self._pid, self._methods, self._channels, self._watches = os.getpid(), {}, {}, {}
-            self._probing = threading.Lock()
+            self._pid, self._watches, self._probing = os.getpid(), {}, threading.Lock()
+            while self._endpoints:
+                self._endpoints.popitem()[1].close_inherited()
 
     def watch(self, url: str) -> SilenceWatch | None:
         """Returns the watch for the calls to a server, or None if there is no other server to go to."""
-        self._forget_after_fork()
-        if url not in self._watches:
-            others = [other for other in self._urls if other != url]
-            watch = SilenceWatch(url, others, partial(self._open, shared=False), partial(self._leave_silent, url))
-            self._watches.setdefault(url, watch if others and not threads_are_greenlets() else None)
-        return self._watches[url]
+        others = [other for other in self._urls if other != url]
+        if others and url not in self._watches:
+            self._watches.setdefault(url, SilenceWatch(url, others, self._open, partial(self._leave_silent, url)))
+        return self._watches.get(url)
 
     def _leave_silent(self, url: str, other: str) -> None:
         """Moves to a server that serves, and ends the calls that wait for the silent one."""
         self._lost = (url, time.monotonic() + _LOST_S)
         if url == self._current:
-            self._current, self._proxied = other, False
-        with self._lock:
-            self._methods = {key: method for key, method in self._methods.items() if key[0] != url}
-            channel = self._channels.pop(url, None)
-        if channel is not None:
-            channel.close()
+            self._current = other
+        if endpoint := self._endpoints.pop(url, None):
+            endpoint.close(partial(unavailable, f"{url} does not serve calls, but another node does"))
 
-    @property
-    def closed(self) -> bool:
-        """Whether `close` was called."""
-        return self._closed
-
-    def _open(self, url: str, *, shared: bool = True) -> Any:
-        """Channels to one address share their connection unless `shared` is false."""
-        parts = urlsplit(url)
-        secure = parts.scheme == "https"
-        host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
-        target = f"{host}:{parts.port or (443 if secure else 80)}"
-        local = parts.hostname in ("localhost", "::1") or str(parts.hostname).startswith("127.")
-        options = [*_OPTIONS, ("grpc.enable_http_proxy", 0 if local else 1)]
-        if not shared:
-            options.append(("grpc.use_local_subchannel_pool", 1))
-        return (
-            grpc.secure_channel(target, self._tls.credentials(), options)
-            if secure
-            else grpc.insecure_channel(target, options)
-        )
-
-    def failed(self, url: str, error: CorvoError) -> None:
+    def failed(self, endpoint: Endpoint, error: CorvoError) -> None:
         """A call to a server failed. Other calls may have noticed it before."""
+        url = endpoint.url
         if url != self._current or error.reason not in _LEAVE:
             return
+        endpoint.close_idle()  # a load balancer may send a new connection to another node
         self._lost = (url, time.monotonic() + _LOST_S)
-        self._proxied = False
         at = self._urls.index(url) if url in self._urls else -1
         self._current = self._urls[(at + 1) % len(self._urls)]
 
-    def follow_in_background(self, url: str, leader: str, credential: Metadata) -> None:
-        """Moves to the leader to which the server at `url` has forwarded a call.
+    def follow(self, endpoint: Endpoint, leader: str, credential: Metadata) -> None:
+        """Moves to the leader to which `endpoint` has forwarded a call, after a probe in the background.
 
         Calls keep going to the current server during the probe, so a leader that is out of reach does not delay them.
         """
         leader = leader.rstrip("/")
-        if self._probing.locked() or not self._may_follow(url, leader) or threads_are_greenlets():
+        if not self._may_follow(endpoint.url, leader) or not self._probing.acquire(blocking=False):
             return
-        probe = threading.Thread(
-            target=self._probe_and_follow, args=(url, leader, credential), name="corvo-probe", daemon=True
-        )
-        with suppress(RuntimeError):  # no thread can be started, for example because the interpreter exits
-            probe.start()
+        arguments = (endpoint, leader, credential)
+        try:
+            threading.Thread(target=self._probe, args=arguments, name="corvo-probe", daemon=True).start()
+        except RuntimeError:  # no thread can be started, for example because the interpreter exits
+            self._probing.release()
 
-    def redirect_frames(self, url: str, leader: str, credential: Metadata) -> None:
-        """The server at `url` has rejected a frame. The next one goes to the leader, or else through that server."""
-        leader = leader.rstrip("/")
-        if leader not in self._urls:
-            self._probe_and_follow(url, leader, credential)
-        elif self._may_follow(url, leader):
-            self._current, self._proxied = leader, False
-        if url == self._current:
-            self._proxied = True
-
-    def _probe_and_follow(self, url: str, leader: str, credential: Metadata) -> None:
-        with self._probing:
-            current = self._channels.get(url)
-            if current is None or not self._may_follow(url, leader):
-                return
-            # The probe opens a channel only for its own use, because grpc would keep reconnecting one that stays open.
-            existing = self._channels.get(leader)
-            with nullcontext(existing) if existing else self._open(leader) as channel:
-                is_usable = probe_leader(channel, current, credential)
-            if not is_usable:
-                self._lost = (leader, time.monotonic() + _LOST_S)
-            elif url == self._current:
-                self._current, self._proxied = leader, False
+    def _probe(self, current: Endpoint, leader: str, credential: Metadata) -> None:
+        is_usable = False
+        # Another server may respond with anything, and the client may have been closed.
+        with suppress(Exception), closing(self._open(leader)) as candidate:
+            is_usable = probe_leader(candidate, current, credential)
+        if not is_usable:
+            self._lost = (leader, time.monotonic() + _LOST_S)
+        elif current.url == self._current:
+            self._current = leader
+            current.close_idle()
+        self._probing.release()
 
     def _may_follow(self, url: str, leader: str) -> bool:
         """Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS."""
-        if url != self._current or leader == url or (_is_tls(url) and not _is_tls(leader)):
+        if not self._follows_leader or url != self._current or leader == url or (_is_tls(url) and not _is_tls(leader)):
             return False
         is_lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
         return not is_lost and _is_address(leader)
 
     def close(self) -> None:
         """Ends all calls, and refuses later ones."""
+        self._forget_after_fork()
         self._closed = True
-        channels, self._channels, self._methods = self._channels, {}, {}
-        for channel in channels.values():
-            channel.close()
+        for endpoint in list(self._endpoints.values()):
+            endpoint.close()
 
 
-def _bytes_of(message: Any) -> bytes:
-    data: bytes = message.SerializeToString()
-    return data
+def _close_idle(endpoints: dict[str, Endpoint]) -> None:
+    for endpoint in endpoints.values():
+        endpoint.close_idle()
+
+
+_all_servers: weakref.WeakSet[Servers] = weakref.WeakSet()
+
+
+def _after_fork() -> None:
+    """A child that kept copies of the sockets would keep a connection open after the parent has closed it."""
+    for servers in _all_servers:
+        servers._forget_after_fork()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)

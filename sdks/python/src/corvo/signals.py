@@ -1,48 +1,111 @@
-"""SIGTERM and SIGINT stop a worker. A process that is forked from it does not inherit that."""
+"""SIGTERM and SIGINT drain the workers of a process, and then take their usual course.
+
+A worker often runs beside a web server, whose own reaction to the signal must not get lost. A process that is forked
+from a worker does not inherit its handlers.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import os
 import signal
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from multiprocessing import resource_tracker
 from typing import Any
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
 _REPEAT_S = 1.0
 """A signal to a process group comes twice where a parent like `uv run` or `timeout` hands it on."""
+_EXIT_S = 1.0
+"""After the workers have drained, a program has this long to end by itself before the signal ends it."""
 _replaced: list[dict[int, Any]] = []
 """For each open `handling`, the handlers that it has replaced."""
 _forking = threading.local()
 
 
+class _Drain:
+    """The signal handler that all workers of a process share."""
+
+    def __init__(self) -> None:
+        self.stops: list[Callable[[], None]] = []
+        self.received: int | None = None
+        self._received_at = 0.0
+        self._installed = ExitStack()
+        self._installed.enter_context(handling(dict.fromkeys(_SIGNALS, self._handle), {}))
+
+    def _handle(self, number: int, _: object) -> None:
+        if not self.stops:  # a library that replaced this handler has put it back after the workers ended
+            _end_process(number)
+        elif self.received is None:
+            self.received, self._received_at = number, time.monotonic()
+            for stop in self.stops:
+                stop()
+        elif time.monotonic() - self._received_at >= _REPEAT_S:
+            _end_process(number)
+
+    def close(self) -> None:
+        self._installed.close()
+        if self.received is not None:
+            _pass_on(self.received)
+
+
+_drain: _Drain | None = None
+
+
 @contextmanager
 def stopping_signals(stop: Callable[[], None]) -> Iterator[None]:
-    """Calls `stop` at the first signal. One that comes at least 1 s later does as before: usually the process ends.
+    """Calls `stop` at the first signal, and passes the signal on when the last worker has left this context.
 
-    Does nothing outside of the main thread, where Python has no signals.
+    Another signal, at least 1 s later, ends the process. Does nothing outside of the main thread, where Python has no
+    signals.
     """
+    global _drain
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    before: dict[int, Any] = {}
-    first: float | None = None
-
-    def handle(number: int, _: object) -> None:
-        nonlocal first
-        if first is None:
-            first = time.monotonic()
+    _drain = drain = _drain or _Drain()
+    drain.stops.append(stop)
+    try:
+        if drain.received is not None:
             stop()
-        elif time.monotonic() - first >= _REPEAT_S:
-            _restore(before)
-            signal.raise_signal(number)
-
-    with handling(dict.fromkeys(_SIGNALS, handle), before):
         yield
+    finally:
+        drain.stops.remove(stop)
+        if not drain.stops:
+            _drain = None
+            drain.close()
+
+
+def _pass_on(number: int) -> None:
+    """Does what the signal would have done without a worker, unless the program is about to end anyway."""
+    handler, loop, task = signal.getsignal(number), asyncio.get_running_loop(), asyncio.current_task()
+    if handler in (signal.SIG_IGN, None):
+        return
+
+    def deliver() -> None:
+        if callable(handler):
+            # Not by `raise_signal`: handlers of `loop.add_signal_handler` have seen the signal already.
+            handler(number, None)
+        else:
+            _end_process(number)
+
+    of_asyncio_run = isinstance(getattr(getattr(handler, "func", None), "__self__", None), asyncio.Runner)
+    if not (of_asyncio_run or handler in (signal.SIG_DFL, signal.default_int_handler)):
+        loop.call_soon(deliver)
+    elif task and asyncio.all_tasks() == {task}:  # it has only awaited the worker, and may take its time to clean up
+        task.add_done_callback(lambda _: loop.call_later(_EXIT_S, deliver))
+    else:
+        loop.call_later(_EXIT_S, deliver)
+
+
+def _end_process(number: int) -> None:
+    signal.signal(number, signal.SIG_DFL)
+    signal.raise_signal(number)
+    os._exit(128 + number)  # the kernel ignores that signal for PID 1
 
 
 @contextmanager
@@ -54,6 +117,9 @@ def handling(handlers: Mapping[int, Any], before: dict[int, Any]) -> Iterator[No
             before[number] = signal.signal(number, handler)
         yield
     finally:
+        for number in list(before):
+            if signal.getsignal(number) != handlers[number]:  # another handler has taken over, and stays
+                del before[number]
         _restore(before)
         _replaced[:] = [one for one in _replaced if one is not before]
 
@@ -96,6 +162,8 @@ if sys.platform != "win32":
             signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
 
     def _in_child() -> None:
+        global _drain
+        _drain = None
         while _replaced:
             _restore(_replaced.pop())
         _let_through()

@@ -1,6 +1,6 @@
 """Notices a node that has gone silent, because its machine has frozen or it is cut off from its cluster.
 
-Such a node closes no connection, and it may even answer PINGs. A slow response alone proves nothing either, so the
+Such a node closes no connection, and it may even accept new ones. A slow response alone proves nothing either, so the
 client leaves a node only if another one serves a call while this one does not. The SDKs for TypeScript and Go do the
 same, with the same times.
 """
@@ -10,12 +10,14 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
-from typing import Any
+from concurrent.futures import Future
+from contextlib import ExitStack, closing, suppress
 
-import grpc
-
-from .leader_probe import Metadata
+from .endpoint import SERVER_INFO, Endpoint
+from .errors import CorvoError
+from .http1 import Metadata
+from .sockets import Patience, Waiter
+from .threads import run
 
 _SUSPECT_S = 0.5
 """A node is checked when calls have waited this long and none has got a response."""
@@ -34,12 +36,12 @@ class SilenceWatch:
     """Watches the calls to one node. Threads may share it. Its own thread runs only while there are calls.
 
     Args:
-        connect: Opens a channel with a connection of its own, because large requests can hold up the one in use.
+        connect: Opens an endpoint for a check, which closes it afterwards.
         leave_for: Is called with a node that serves while this one does not.
     """
 
     def __init__(
-        self, url: str, others: Sequence[str], connect: Callable[[str], Any], leave_for: Callable[[str], None]
+        self, url: str, others: Sequence[str], connect: Callable[[str], Endpoint], leave_for: Callable[[str], None]
     ) -> None:
         self._url, self._others, self._connect, self._leave_for = url, others, connect, leave_for
         self._lock = threading.Lock()
@@ -88,12 +90,13 @@ class SilenceWatch:
 
     def _check(self, since: float) -> str | None:
         """Returns the node to move to, if there is one."""
-        with ExitStack() as channels:
+        with ExitStack() as endpoints:
 
-            def ask(url: str) -> Any:
-                """A node needs the leader for this read."""
-                method = channels.enter_context(self._connect(url)).unary_unary("/corvo.v1.WorkerService/GetServerInfo")
-                return method.future(b"", timeout=_CHECK_S, metadata=self._credential)
+            def ask(url: str) -> Future[bool]:
+                served: Future[bool] = Future()
+                endpoint = endpoints.enter_context(closing(self._connect(url)))
+                threading.Thread(target=self._ask, args=(endpoint, served), name="corvo-silence", daemon=True).start()
+                return served
 
             suspect = ask(self._url)
 
@@ -117,6 +120,14 @@ class SilenceWatch:
                     break
             return None
 
+    def _ask(self, endpoint: Endpoint, served: Future[bool]) -> None:
+        """A node needs the leader for this read."""
+        try:
+            run(endpoint.unary(SERVER_INFO, b"", self._credential, Patience(Waiter(), time.monotonic() + _CHECK_S)))
+            served.set_result(True)
+        except CorvoError:
+            served.set_result(False)
 
-def _has_served(call: Any) -> bool:
-    return bool(call.done() and call.code() is grpc.StatusCode.OK)
+
+def _has_served(call: Future[bool]) -> bool:
+    return call.done() and call.result()

@@ -10,14 +10,15 @@ from .access import Access
 from .agents import Agents
 from .batches import Batches
 from .budgets import Budgets
-from .client import Client, connection
+from .client import Client, Result, Transport, connection
 from .durations import Duration
 from .job import Enqueued, EnqueueOptions, JobDefinition, JobOptions
 from .schedules import CatchUp, Overlap, Schedules
 from .search import Search
 from .servers import Tls
+from .threads import iterate, run
+from .views import JobInfo
 from .webhooks import Webhooks
-from .wire import iterate, run
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -260,9 +261,24 @@ class SyncClient(Sync):
         """
         return run(self._calls.call(job, payload, timeout=timeout, **options))
 
+    def finished(
+        self, job_id: str, job: JobDefinition[Any, Result] | None = None, *, timeout: Duration | None = None
+    ) -> JobInfo[Result]:
+        """Waits until a job has ended: look at its `state`, `result` and `errors`.
+
+        It outlasts outages of the server. Any number of callers can wait: they share one stream of events.
+
+        Args:
+            job: The job's definition. With it, `result` has the type that the handler returns, such as a dataclass.
+
+        Raises:
+            NotFoundError: There is no such job, or not any more.
+            CallTimeoutError: It has not ended within `timeout`. Default: for ever.
+        """
+        return run(self._calls.finished(job_id, job, timeout=timeout))
+
     enqueue_many = blocking(Client.enqueue_many)
     enqueue_batch = blocking(Client.enqueue_batch)
-    finished = blocking(Client.finished)
     events = blocking(Client.events)
     subscribe = iterating(Client.subscribe)
     fetch = blocking(Client.fetch)
@@ -367,6 +383,8 @@ def connect_sync(
     timeout: Duration = 30,
     tries: int = 10,
     tls: Tls | None = None,
+    transport: Transport | None = None,
+    follow_leader: bool | None = None,
 ) -> SyncClient:
     """A client for programs without an event loop. Arguments and defaults: see `connect`."""
     return SyncClient(
@@ -380,6 +398,8 @@ def connect_sync(
                 timeout=timeout,
                 tries=tries,
                 tls=tls,
+                transport=transport,
+                follow_leader=follow_leader,
             )
         )
     )

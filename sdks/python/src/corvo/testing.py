@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
@@ -21,11 +21,14 @@ from .connection import Connection
 from .delivery import Job, Standing
 from .dev_server import DevServer
 from .errors import error_of
+from .http1 import Metadata
 from .job import JobDefinition, OnError
-from .outcome import Continue, Done, Failed, Hold, Outcome, Usage
+from .outcome import Artifact, Continue, Done, Failed, Hold, Outcome, Retry, Snooze, Usage
 from .payload import MISSING, optional_json, parsed
 from .requests import DEFAULT_BACKOFF
-from .wire import Metadata, Wire
+from .sync_client import SyncClient
+from .threads import run
+from .wire import Wire
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
 
@@ -143,8 +146,54 @@ class _Recording:
             self.record.usage.append(Usage(**values))
 
 
+class _Completed(Coroutine[Any, Any, Any]):
+    """The result of a call that has already happened. Asynchronous code awaits it, and other code uses it directly."""
+
+    def __init__(self, result: Any) -> None:
+        self._result = result
+
+    def __await__(self) -> Generator[Any, Any, Any]:
+        yield from ()
+        return self._result
+
+    def send(self, value: Any) -> Any:
+        raise StopIteration(self._result)
+
+    def throw(self, error: Any, *_: Any) -> Any:
+        raise error
+
+    def close(self) -> None:
+        pass
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._result, name)
+
+    def __getitem__(self, index: Any) -> Any:
+        return self._result[index]
+
+    def __len__(self) -> int:
+        return len(self._result)
+
+    def __bool__(self) -> bool:
+        return bool(self._result)
+
+
+def _at_once(method: Any) -> Any:
+    return lambda *arguments, **options: _Completed(run(method(*arguments, **options)))
+
+
 class Recorder(Client):
     """A client without a server that remembers which jobs were added. Made by `recorder`."""
+
+    enqueue = _at_once(Client.enqueue)
+    enqueue_many = _at_once(Client.enqueue_many)
+    enqueue_batch = _at_once(Client.enqueue_batch)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        pass
 
     @property
     def added(self) -> list[Added]:
@@ -154,9 +203,14 @@ class Recorder(Client):
             raise TypeError("a Recorder is made by recorder()")
         return wire.record.added
 
+    @property
+    def sync(self) -> SyncClient:
+        """The same recorder as a `SyncClient`, for tests whose types are checked."""
+        return SyncClient(self)
+
 
 def recorder() -> Recorder:
-    """A client for code that adds jobs.
+    """A client for code that adds jobs. It can stand in for both the asynchronous and the synchronous client.
 
     Example:
         client = recorder()
@@ -175,13 +229,16 @@ class Worked:
             `continue` or `hold`.
         result: What the handler returned, after JSON.
         error: The exception, or the outcome with its details, for example `error.after` of a `Retry`. None: completed.
-        checkpoints, progress, usage: What the handler reported, oldest first.
+        delay: The seconds until the job runs again, after a `Snooze` or a `Retry` with `after`. Otherwise None.
+        checkpoints, progress, usage, artifacts: What the handler reported, oldest first.
         added: Jobs that it added by `job.step`.
     """
 
     outcome: str
     result: Any
     error: Any
+    delay: float | None
+    artifacts: list[Artifact]
     checkpoints: list[Any]
     progress: list[Any]
     usage: list[Usage]
@@ -213,7 +270,7 @@ async def work(
     message = pb.FetchBatchJob(
         job_id="job_0",
         queue=job.queue,
-        payload_json=job.payload.encode(payload),
+        payload_json=job.payload.checked(payload),
         attempt=attempt_number,
         max_retries=max(3, attempt_number),
         lease_duration=60,
@@ -238,6 +295,8 @@ async def work(
         outcome=_WORDS.get(type(outcome), type(outcome).__name__.lower()),
         result=result,
         error=_error_of(outcome),
+        delay=outcome.delay if isinstance(outcome, Snooze) else outcome.after if isinstance(outcome, Retry) else None,
+        artifacts=list(outcome.artifacts) if isinstance(outcome, Done) else [],
         checkpoints=record.checkpoints,
         progress=record.progress,
         usage=[*record.usage, used] if used else record.usage,

@@ -1,24 +1,63 @@
-"""Threads for `def` handlers, and what event loops need beside them."""
+"""Helpers for code that runs on event loops and in threads."""
 
 from __future__ import annotations
 
 import asyncio
 import contextvars
 import queue
-import sys
 import threading
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
 
 
-def threads_are_greenlets() -> bool:
-    """Whether gevent has patched threads. Unless grpc knows that, a call that waits in one thread stops all others."""
-    gevent = sys.modules.get("gevent.monkey")
-    return bool(gevent and gevent.is_module_patched("threading"))
+def run(coroutine: Coroutine[Any, Any, T]) -> T:
+    """The result of a coroutine that uses a `Blocking` wire."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    coroutine.close()
+    raise RuntimeError("a blocking call waits for an event loop")
+
+
+def iterate(items: AsyncIterator[T]) -> Iterator[T]:
+    """What an asynchronous generator that uses a `Blocking` wire yields."""
+
+    async def following() -> T:
+        return await anext(items)
+
+    try:
+        while True:
+            try:
+                item = run(following())
+            except StopAsyncIteration:
+                return
+            yield item
+    finally:
+        close = getattr(items, "aclose", None)
+        if close is not None:
+            run(close())
+
+
+class PerLoop(Generic[T]):
+    """Holds one value for each event loop, because a client can serve several loops, and can outlive one."""
+
+    def __init__(self, make: Callable[[], T]) -> None:
+        self._make = make
+        self._of_thread = threading.local()
+
+    def get(self) -> T:
+        """Returns the value of the running loop."""
+        own, loop = self._of_thread, asyncio.get_running_loop()
+        if getattr(own, "loop", None) is not loop:
+            own.loop, own.value = loop, self._make()
+        value: T = own.value
+        return value
 
 
 def post(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *arguments: Any) -> None:
@@ -48,22 +87,23 @@ async def until(changed: asyncio.Event, condition: Callable[[], bool], seconds: 
             await asyncio.wait_for(changed.wait(), left)
 
 
-class HandlerThreads:
-    """As many threads as handlers run at the same time. A handler that never ends does not keep the process alive."""
+class Threads:
+    """Runs functions for an event loop, in as many threads as run at the same time.
 
-    def __init__(self) -> None:
+    Unlike in `ThreadPoolExecutor`, a function that never returns does not keep the process alive.
+    """
+
+    def __init__(self, name: str) -> None:
+        self._name = name
         self._work: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._idle = 0
         self._count = 0
 
     async def run(self, function: Callable[..., T], *arguments: Any) -> T:
         """The result of a function that runs in a thread, with the context variables of the caller."""
-        loop = asyncio.get_running_loop()
-        result: asyncio.Future[T] = loop.create_future()
-        context = contextvars.copy_context()
+        result: asyncio.Future[T] = asyncio.get_running_loop().create_future()
 
         def settle(value: Any, error: BaseException | None) -> None:
-            self._idle += 1
             if result.done():
                 return
             if error is None:
@@ -71,11 +111,22 @@ class HandlerThreads:
             else:
                 result.set_exception(error)
 
+        self.submit(lambda: function(*arguments), settle)
+        return await result
+
+    def submit(self, function: Callable[[], Any], done: Callable[[Any, BaseException | None], None]) -> None:
+        """Runs a function in a thread, and then calls `done` on the event loop with its result or its exception."""
+        loop, context = asyncio.get_running_loop(), contextvars.copy_context()
+
+        def settle(value: Any, error: BaseException | None) -> None:
+            self._idle += 1
+            done(value, error)
+
         def work() -> None:
             value: Any = None
             error: BaseException | None = None
             try:
-                value = context.run(function, *arguments)
+                value = context.run(function)
             except (StopIteration, KeyboardInterrupt) as stop:  # a future refuses one; Ctrl-C never comes to a thread
                 error = RuntimeError(f"the handler raised {stop!r}")
                 error.__cause__ = stop
@@ -87,9 +138,8 @@ class HandlerThreads:
             self._idle -= 1
         else:
             self._count += 1
-            threading.Thread(target=self._serve, name=f"corvo-handler-{self._count}", daemon=True).start()
+            threading.Thread(target=self._serve, name=f"{self._name}-{self._count}", daemon=True).start()
         self._work.put(work)
-        return await result
 
     def close(self) -> None:
         """Lets idle threads end."""

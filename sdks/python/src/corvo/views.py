@@ -6,16 +6,20 @@ from collections.abc import Callable
 from dataclasses import dataclass, fields
 from datetime import UTC, datetime
 from functools import cache
-from typing import Any, Literal, TypeVar, get_args, get_type_hints
+from typing import Any, Generic, Literal, get_args, get_type_hints
 
 from google.protobuf.message import Message
 from google.protobuf.timestamp_pb2 import Timestamp
+from typing_extensions import TypeVar
 
 from corvo.v1.job_pb2 import JobState as WireState
 
+from .job import Priority
+from .outcome import Artifact
 from .payload import parsed
 
 T = TypeVar("T")
+Out = TypeVar("Out", default=Any)
 JobState = Literal["pending", "active", "held", "retrying", "scheduled", "completed", "dead", "cancelled"]
 """`held` waits for a person, `retrying` for its back-off, `scheduled` for its time. The last three are final."""
 FINAL = frozenset({"completed", "dead", "cancelled"})
@@ -53,9 +57,10 @@ def time_of(stamp: Timestamp) -> datetime:
     return stamp.ToDatetime(UTC)
 
 
-def priority_of(priority: int) -> Literal["normal", "high", "critical"]:
+def priority_of(priority: int) -> Priority:
     """The name of the server's number."""
-    return "critical" if priority == 0 else "high" if priority == 1 else "normal"
+    name: Priority = get_args(Priority)[priority]
+    return name
 
 
 def state_of(number: int) -> Any:
@@ -112,7 +117,7 @@ class Dependency:
 
 
 @dataclass(frozen=True, slots=True)
-class JobInfo:
+class JobInfo(Generic[Out]):
     """Everything about a job.
 
     Attributes:
@@ -127,12 +132,15 @@ class JobInfo:
         cost_usd: Reported cost in US dollars.
         errors: Failed attempts, oldest first; the last 100 are kept.
         scheduled_at: When it can start: the scheduled time, or that of the next attempt.
+        result: What the handler returned: plain JSON values, or the definition's type if you passed it to `finished`.
+            None: nothing, or the job is not completed.
+        artifacts: Files that the worker reported with the result.
     """
 
     id: str
     queue: str
     state: JobState
-    priority: Literal["normal", "high", "critical"]
+    priority: Priority
     attempt: int
     max_attempts: int
     backoff: str
@@ -163,6 +171,9 @@ class JobInfo:
     scheduled_at: datetime | None
     expire_at: datetime | None
     lease_expires_at: datetime | None
+    callback_url: str | None
+    artifacts: list[Artifact]
+    result: Out | None
     payload_json: str
     result_json: str
     progress_json: str
@@ -173,11 +184,6 @@ class JobInfo:
     def payload(self) -> Any:
         """The payload."""
         return parsed(self.payload_json, {})
-
-    @property
-    def result(self) -> Any:
-        """What the handler returned. None: nothing, or the job is not completed."""
-        return parsed(self.result_json)
 
     @property
     def progress(self) -> Any:
@@ -210,6 +216,8 @@ def job_info(job: Any) -> JobInfo:
         waiting_for=[view(Dependency, one) for one in job.waiting_for],
         agent=position(job),
         errors=[view(JobError, one) for one in job.errors],
+        artifacts=[view(Artifact, one) for one in job.artifacts],
+        result=parsed(job.result_json),
     )
 
 

@@ -1,4 +1,4 @@
-"""How calls travel: awaited on an event loop, or blocking their thread. Both use the same channels.
+"""How calls travel: awaited on an event loop, or blocking their thread. Both use the same connections.
 
 The client is written once, as coroutines. With `Blocking` they never wait for an event loop, so `run` takes them to
 their end in one go.
@@ -7,33 +7,38 @@ their end in one go.
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 import time
-from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterator
-from typing import Any, Protocol, TypeVar
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from contextlib import aclosing, nullcontext
+from typing import Protocol, TypeVar
 
-import grpc
-from google.protobuf.message import Message
-from google.rpc import status_pb2
+from google.protobuf.message import DecodeError, Message
 
-from corvo.v1.worker_pb2 import ErrorDetail, FetchBatchRequest, LifecycleStreamResponse
+from corvo.v1.worker_pb2 import LifecycleStreamRequest, LifecycleStreamResponse, SubscribeRequest
 
-from .advice import advised
-from .errors import CorvoError, error_of
+from .endpoint import envelope
+from .errors import CorvoError, closed_error, error_of, frame_error, unavailable
+from .http1 import Body, Metadata
+from .requests import MESSAGE_BYTES_MAX
 from .servers import Servers
-from .threads import post
+from .sockets import LoopWaiter, Patience, Socket, Waiter
+from .threads import PerLoop
 
 Response = TypeVar("Response", bound=Message)
-T = TypeVar("T")
-Metadata = tuple[tuple[str, str], ...]
-_IN_FLIGHT_MAX = 64
-"""Calls of one event loop. Behind a burst of thousands, a keepalive is answered too late, and they all fail."""
-_UNLIMITED = frozenset(
-    f"/corvo.v1.WorkerService/{method}"
-    for method in ("StreamLifecycle", "FetchBatch", "Heartbeat", "Ack", "AckBatch", "Fail", "Release", "Step")
-)
-"""Fetches wait on the server for long, and leases depend on the others."""
+_WORKER_SERVICE = "/corvo.v1.WorkerService/"
+_SILENCE_S = 15.0
+"""Calls of producers and workers are quick, so after this time without a response they go again on a new connection.
+
+It is longer than a node waits for a leader, and well within the default lease.
+"""
+_EVENTS_SILENCE_S = 45.0
+"""The server sends a keep-alive on a stream of events every 15 s."""
+_IN_FLIGHT_MAX = 32
+"""Each running call needs a connection, so a burst of thousands must wait instead of using up file descriptors."""
+_OF_LEASES = frozenset(_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step"))
+"""Leases depend on these calls, so they have a limit of their own and never wait behind others."""
 
 
 class Wire(Protocol):
@@ -66,110 +71,118 @@ class Wire(Protocol):
         ...
 
 
-class Awaiting:
-    """Calls for programs with an event loop. Cancelling the task cancels the call."""
+class _HttpWire:
+    """Sends each call to the current server, and tells `Servers` how it went."""
 
-    def __init__(self, servers: Servers) -> None:
+    def __init__(self, servers: Servers, waiter: Waiter) -> None:
         self._servers = servers
-        self._of_thread = threading.local()
+        self._waiter = waiter
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        if path in _UNLIMITED:
-            return await self._answer("unary_unary", path, request, response, timeout, metadata)
-        until, places = time.monotonic() + timeout, self._places()
+        servers, body, wait = self._servers, request.SerializeToString(), _wait_of(request)
+        if len(body) > MESSAGE_BYTES_MAX:
+            message = f"the request has {len(body)} bytes, and the limit is {MESSAGE_BYTES_MAX}"
+            raise error_of(message, reason="TOO_LARGE", code="invalid_argument")
+        silence = _SILENCE_S + wait if path.startswith(_WORKER_SERVICE) else math.inf
+        patience = Patience(self._waiter, time.monotonic() + timeout, silence)
+        endpoint, timed_out = servers.current(), False
+        if watch := None if wait else servers.watch(endpoint.url):
+            watch.sent(metadata)
         try:
-            async with asyncio.timeout(timeout if places.locked() else None):
+            data, leader = await endpoint.unary(path, body, metadata, patience)
+            answer = _decode(response, data)
+            if isinstance(answer, LifecycleStreamResponse):
+                _raise_if_not_executed(answer)
+        except CorvoError as error:
+            timed_out = error.reason == "TIMEOUT"
+            servers.failed(endpoint, error)
+            raise
+        finally:
+            if watch:
+                watch.ended(timed_out=timed_out)
+        servers.answered_at = time.monotonic()
+        if leader:
+            servers.follow(endpoint, leader, metadata)
+        return answer
+
+    def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncGenerator[Response, None]:
+        until = math.inf if timeout is None else time.monotonic() + timeout
+        patience = Patience(self._waiter, until, _EVENTS_SILENCE_S if type(request) is SubscribeRequest else math.inf)
+        return self._stream(path, envelope(request.SerializeToString()), response, metadata, patience)
+
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        async def body() -> AsyncIterator[bytes]:
+            while (request := await self._waiter.call(next, requests, None)) is not None:
+                yield envelope(request.SerializeToString())
+
+        answers = [one async for one in self._stream(path, body(), response, metadata, Patience(self._waiter))]
+        if not answers:
+            raise unavailable("the server ended the call without a response")
+        return answers[0]
+
+    async def _stream(
+        self, path: str, body: Body, response: type[Response], metadata: Metadata, patience: Patience
+    ) -> AsyncGenerator[Response, None]:
+        endpoint = self._servers.current()
+        try:
+            async with aclosing(endpoint.stream(path, body, metadata, patience)) as messages:
+                async for message in messages:
+                    yield _decode(response, message)
+        except CorvoError as error:
+            self._servers.failed(endpoint, error)
+            raise
+
+
+def _wait_of(request: Message) -> float:
+    """Returns how many seconds the server may wait for a job before it responds."""
+    return request.wait_ms / 1000 if isinstance(request, LifecycleStreamRequest) else 0.0
+
+
+def _decode(kind: type[Response], data: bytes) -> Response:
+    try:
+        return kind.FromString(data)
+    except DecodeError:
+        raise unavailable("the response is damaged") from None
+
+
+def _raise_if_not_executed(answer: LifecycleStreamResponse) -> None:
+    if answer.HasField("frame_error"):
+        raise frame_error(answer.frame_error)
+    if answer.error == "NOT_LEADER":
+        raise error_of("this node is not the leader", reason="NOT_LEADER", code="unavailable")
+
+
+class Awaiting(_HttpWire):
+    """Calls for programs with an event loop. Cancelling the task cancels the call."""
+
+    def __init__(self, servers: Servers) -> None:
+        super().__init__(servers, LoopWaiter())
+        self._lease_places = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
+        self._other_places = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        if _wait_of(request):
+            return await super().unary(path, request, response, timeout, metadata)
+        until = time.monotonic() + timeout
+        places = (self._lease_places if path in _OF_LEASES else self._other_places).get()
+        try:
+            async with asyncio.timeout(timeout) if places.locked() else nullcontext():
                 await places.acquire()
         except TimeoutError:
             message = f"the time was over while {_IN_FLIGHT_MAX} other calls waited for their answers"
             raise error_of(message, reason="TIMEOUT", code="deadline_exceeded") from None
         try:
-            left = max(0.001, until - time.monotonic())
-            return await self._answer("unary_unary", path, request, response, left, metadata)
+            return await super().unary(path, request, response, max(0.001, until - time.monotonic()), metadata)
         finally:
             places.release()
-
-    def _places(self) -> asyncio.Semaphore:
-        """A semaphore belongs to one event loop, and a client can serve several."""
-        own, loop = self._of_thread, asyncio.get_running_loop()
-        if getattr(own, "loop", None) is not loop:
-            own.loop, own.places = loop, asyncio.Semaphore(_IN_FLIGHT_MAX)
-        places: asyncio.Semaphore = own.places
-        return places
-
-    async def upload(
-        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
-    ) -> Response:
-        return await self._answer("stream_unary", path, requests, response, None, metadata)
-
-    async def _answer(
-        self, kind: str, path: str, request: object, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> Response:
-        url = self._servers.current
-        method = self._servers.method(url, kind, path, response.FromString)
-        loop = asyncio.get_running_loop()
-        ended: asyncio.Future[None] = loop.create_future()
-
-        def wake(_: object) -> None:
-            post(loop, lambda: None if ended.done() else ended.set_result(None))
-
-        with translated(self._servers, url, request, metadata):
-            call = method.future(request, timeout=timeout, metadata=metadata)
-            call.add_done_callback(wake)
-            try:
-                await ended
-            except asyncio.CancelledError:
-                call.cancel()
-                raise
-            answer: Response = answered(self._servers, url, call.result(), call, metadata)
-            return answer
-
-    async def stream(
-        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
-        """A thread reads, at most 1,000 messages or about 16 MiB ahead."""
-        url = self._servers.current
-        loop = asyncio.get_running_loop()
-        arrived = asyncio.Event()
-        messages: deque[tuple[Response, int]] = deque()
-        room = threading.Semaphore(1_000)
-        ended: list[Exception | None] = []
-
-        def read() -> None:
-            error: Exception | None = None
-            try:
-                for message in call:
-                    size = min(1_000, 1 + message.ByteSize() // 16_384)
-                    for _ in range(size):
-                        room.acquire()
-                    messages.append((message, size))
-                    post(loop, arrived.set)
-            except Exception as thrown:  # noqa: BLE001 - raised where the messages are read
-                error = thrown
-            ended.append(error)
-            post(loop, arrived.set)
-
-        with translated(self._servers, url):
-            method = self._servers.method(url, "unary_stream", path, response.FromString)
-            call = method(request, timeout=timeout, metadata=metadata)
-            threading.Thread(target=read, name="corvo-stream", daemon=True).start()
-            try:
-                while True:
-                    while messages:
-                        message, size = messages.popleft()
-                        room.release(size)
-                        yield message
-                    if ended:
-                        if ended[0] is not None:
-                            raise ended[0]
-                        return
-                    await arrived.wait()
-                    arrived.clear()
-            finally:
-                call.cancel()
-                room.release(2_000)  # for the message that waits, and one that may have come
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -178,47 +191,11 @@ class Awaiting:
         return Blocking(self._servers)
 
 
-class Blocking:
+class Blocking(_HttpWire):
     """Calls for programs without an event loop, from any thread."""
 
-    def __init__(self, servers: Servers) -> None:
-        self._servers = servers
-
-    async def unary(
-        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
-    ) -> Response:
-        url = self._servers.current
-        with translated(self._servers, url, request, metadata):
-            method = self._servers.method(url, "unary_unary", path, response.FromString)
-            result, call = method.with_call(request, timeout=timeout, metadata=metadata)
-            answer: Response = answered(self._servers, url, result, call, metadata)
-            return answer
-
-    async def stream(
-        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncGenerator[Response, None]:
-        url = self._servers.current
-        with translated(self._servers, url):
-            method = self._servers.method(url, "unary_stream", path, response.FromString)
-            call = method(request, timeout=timeout, metadata=metadata)
-            self._begun(call)
-            try:
-                for message in call:
-                    yield message
-            finally:
-                call.cancel()
-
-    async def upload(
-        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
-    ) -> Response:
-        url = self._servers.current
-        with translated(self._servers, url):
-            method = self._servers.method(url, "stream_unary", path, response.FromString)
-            answer: Response = method(requests, metadata=metadata)
-            return answer
-
-    def _begun(self, call: Any) -> None:
-        """A call with many answers is under way."""
+    def __init__(self, servers: Servers, waiter: Waiter | None = None) -> None:
+        super().__init__(servers, waiter or Waiter())
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251 - there is no event loop
@@ -227,183 +204,64 @@ class Blocking:
         return self
 
 
+class _InterruptibleWaiter(Waiter):
+    def __init__(self) -> None:
+        self.ended = threading.Event()
+        self._lock = threading.Lock()
+        self._socket: Socket | None = None
+
+    async def ready(self, connection: Socket, writing: bool, seconds: float) -> bool:
+        self._socket = connection
+        try:
+            if self.ended.is_set():
+                connection.abort(closed_error())
+            return connection.poll(writing, seconds)
+        finally:
+            with self._lock:  # afterwards the connection may belong to another call
+                self._socket = None
+
+    def end(self) -> None:
+        with self._lock:
+            self.ended.set()
+            if self._socket:
+                self._socket.abort(closed_error())
+
+
 class Cancellable(Blocking):
     """Calls of one thread that another thread can end."""
 
+    _waiter: _InterruptibleWaiter
+
     def __init__(self, servers: Servers) -> None:
-        super().__init__(servers)
-        self._ended = threading.Event()
-        self._call: Any = None
+        super().__init__(servers, _InterruptibleWaiter())
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        url = self._servers.current
-        with translated(self._servers, url, request, metadata):
-            # Read as a stream: a unary call whose answer comes twice would hang until its deadline.
-            method = self._servers.method(url, "unary_stream", path, response.FromString)
-            self._begun(method(request, timeout=timeout, metadata=metadata))
-            answers = list(self._call)
-            if not answers:
-                raise error_of("the server ended the call without an answer", reason="UNAVAILABLE", code="unavailable")
-            answer: Response = answered(self._servers, url, answers[0], self._call, metadata)
-            return answer
-
-    def _begun(self, call: Any) -> None:
-        self._call = call
-        if self._ended.is_set():
-            call.cancel()
+        if self.ended:
+            raise closed_error()
+        return await super().unary(path, request, response, timeout, metadata)
 
     async def sleep(self, seconds: float) -> None:
         self.back_off(seconds)
 
     def pause(self, seconds: float) -> None:
         """Waits, but not beyond `end`."""
-        self._ended.wait(seconds)
+        self._waiter.ended.wait(seconds)
 
     def back_off(self, seconds: float, at_least: float | None = None) -> None:
         """Waits, but not beyond `end`, and only `at_least` when another call is answered: the server is back."""
-        self._ended.wait(at_least or 0.0)
+        self.pause(at_least or 0.0)
         now = time.monotonic()
-        seconds -= at_least or 0.0
-        until = now + seconds
-        while time.monotonic() < until and self._servers.answered_at < now:
-            if self._ended.wait(min(0.1, max(0.0, until - time.monotonic()))):
-                return
+        until = now + seconds - (at_least or 0.0)
+        while time.monotonic() < until and self._servers.answered_at < now and not self.ended:
+            self.pause(min(0.1, max(0.0, until - time.monotonic())))
 
     @property
     def ended(self) -> bool:
         """Whether `end` was called."""
-        return self._ended.is_set()
+        return self._waiter.ended.is_set()
 
     def end(self) -> None:
         """Ends the call that runs, and all later ones."""
-        self._ended.set()
-        if self._call is not None:
-            self._call.cancel()
-
-
-def run(coroutine: Coroutine[Any, Any, T]) -> T:
-    """The result of a coroutine that uses a `Blocking` wire."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: T = stop.value
-        return result
-    coroutine.close()
-    raise RuntimeError("a blocking call waits for an event loop")
-
-
-def iterate(items: AsyncIterator[T]) -> Iterator[T]:
-    """What an asynchronous generator that uses a `Blocking` wire yields."""
-
-    async def following() -> T:
-        return await anext(items)
-
-    try:
-        while True:
-            try:
-                item = run(following())
-            except StopAsyncIteration:
-                return
-            yield item
-    finally:
-        close = getattr(items, "aclose", None)
-        if close is not None:
-            run(close())
-
-
-def answered(servers: Servers, url: str, answer: Any, call: Any, sent: Metadata) -> Any:
-    """Returns the response of a call, and follows the leader that it names. Raises if it rejects a frame."""
-    servers.answered_at = time.monotonic()
-    if isinstance(answer, LifecycleStreamResponse) and answer.error == "NOT_LEADER":
-        error = error_of("the server does not lead", reason="NOT_LEADER", code="unavailable")
-        if answer.leader_addr:
-            servers.redirect_frames(url, answer.leader_addr, sent)
-        else:
-            servers.failed(url, error)
-        raise error
-    for name, value in call.initial_metadata() or ():
-        if name == "corvo-leader":
-            servers.follow_in_background(url, value, sent)
-    return answer
-
-
-class translated:  # noqa: N801 - used like a function
-    """Turns errors of grpc into `CorvoError`, and tells the servers.
-
-    If the call has a single `request` that does not wait for a job, the server is watched for silence meanwhile.
-    """
-
-    __slots__ = ("_metadata", "_servers", "_url", "_watch")
-
-    def __init__(self, servers: Servers, url: str, request: object = None, metadata: Metadata = ()) -> None:
-        self._servers, self._url, self._metadata = servers, url, metadata
-        waits = isinstance(request, FetchBatchRequest) or getattr(request, "wait_ms", 0) > 0
-        self._watch = servers.watch(url) if isinstance(request, Message) and not waits else None
-
-    def __enter__(self) -> None:
-        if self._watch:
-            self._watch.sent(self._metadata)
-
-    def __exit__(self, kind: object, thrown: BaseException | None, trace: object) -> None:
-        error = None
-        if isinstance(thrown, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
-            error = corvo_error(thrown, self._url)
-        if self._watch:
-            self._watch.ended(timed_out=error is not None and error.reason == "TIMEOUT")
-        if error is None:
-            return
-        if not self._servers.closed and _is_of_closed_channel(thrown):
-            message = f"{self._url} does not serve calls, but another node does"
-            raise error_of(message, reason="UNAVAILABLE", code="unavailable") from None
-        self._servers.failed(self._url, error)
-        raise error from None
-
-
-def _is_of_closed_channel(thrown: object) -> bool:
-    message = (thrown.details() or "") if isinstance(thrown, grpc.Call) else str(thrown)
-    return "Channel closed" in message or "closed channel" in message
-
-
-def corvo_error(thrown: Exception, url: str) -> CorvoError:
-    """What grpc raised. Each answer of a server has an `ErrorDetail`; without it, no server answered."""
-    if isinstance(thrown, ValueError):  # "Cannot invoke RPC on closed channel!"
-        return error_of("the client is closed", reason="CANCELLED", code="canceled")
-    if not isinstance(thrown, grpc.Call):
-        return error_of("the call was cancelled", reason="CANCELLED", code="canceled")
-    code = thrown.code()
-    word = "canceled" if code is grpc.StatusCode.CANCELLED else code.name.lower()
-    message = thrown.details() or "the call failed"
-    detail = _detail_of(thrown)
-    if detail is not None:
-        return error_of(
-            message,
-            reason=detail.reason,
-            code=word,
-            field=detail.field or None,
-            retry_after=detail.retry_after_ms / 1000 if detail.retry_after_ms else None,
-        )
-    if code is grpc.StatusCode.DEADLINE_EXCEEDED:
-        return error_of(message, reason="TIMEOUT", code=word)
-    if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "larger than max" in message:
-        return error_of(message, reason="TOO_LARGE", code="invalid_argument")
-    if code is grpc.StatusCode.CANCELLED and ("Channel closed" in message or "Locally cancelled" in message):
-        return error_of("the client is closed", reason="CANCELLED", code=word)
-    if code.name in _UNANSWERED or "http2 header with status: 404" in message:  # of a proxy
-        return error_of(advised(url, message), reason="UNAVAILABLE", code="unavailable")
-    return error_of(message, reason=code.name, code=word)
-
-
-_UNANSWERED = frozenset({"UNAVAILABLE", "UNKNOWN", "INTERNAL", "CANCELLED", "RESOURCE_EXHAUSTED"})
-"""What grpc says about broken connections. The last one: the peer has ended it with `ENHANCE_YOUR_CALM`."""
-
-
-def _detail_of(call: grpc.Call) -> ErrorDetail | None:
-    for name, value in call.trailing_metadata() or ():
-        if name == "grpc-status-details-bin":
-            for one in status_pb2.Status.FromString(value).details:
-                detail = ErrorDetail()
-                if one.Unpack(detail):
-                    return detail
-    return None
+        self._waiter.end()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from datetime import datetime
@@ -11,21 +10,19 @@ from typing import Any, Literal
 
 from corvo.v1 import worker_pb2 as pb
 
-from .connection import SDK_NAME, SDK_VERSION, fill
+from .connection import SDK_NAME, SDK_VERSION
 from .durations import Duration, millis, seconds, whole
 from .enqueue_calls import EnqueueCalls
-from .errors import CorvoError, error_of
+from .errors import error_of, frame_error
 from .fetched_job import FetchedJob
 from .job import JobDefinition, NewJob
-from .outcome import Usage
+from .outcome import Artifact, Usage
 from .payload import MISSING, object_json, optional_json, parsed
-from .requests import new_request_id, queue_of, split, usage_report
+from .requests import artifact_messages, new_request_id, queue_of, split, usage_report
 from .views import time_of
 
 HEARTBEATS_PER_CALL = 1_000
 """One call must not hold up the others of a busy server."""
-_FETCH_ANSWER_S = 0.1
-"""Added to the wait of a unary fetch. The server ends its wait 50 ms before the deadline of the call."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,8 +138,7 @@ class WorkCalls(EnqueueCalls):
             queues: Up to 100, in the order in which they are asked.
             count: Jobs at most, 1 to 10,000.
             lease: 1 to 86,400 s.
-            wait: How long to wait for the first job, 0 to 60 s. An empty list is a success. Where a proxy refuses
-                `StreamLifecycle`, `FetchBatch` is used, which waits at most as long as the lease.
+            wait: How long to wait for the first job, 0 to 60 s. An empty list is a success.
             worker_id, hostname: Shown to operators, at most 255 bytes.
         """
         request = pb.LifecycleStreamRequest(
@@ -156,38 +152,10 @@ class WorkCalls(EnqueueCalls):
         )
         if not queues:
             raise ValueError("queues: the list is empty")
-        timeout = self._connection.timeout + request.wait_ms / 1000
-        try:
-            answer = await self._connection.call(
-                "WorkerService/StreamLifecycle", request, pb.LifecycleStreamResponse, timeout=timeout
-            )
-        except CorvoError as error:
-            if not refuses_frames(error):
-                raise
-            answer = await self._fetch_unary(request, timeout)
-        if answer.error and not answer.jobs:
-            await self._explain(request)
-            raise frame_error(answer.error)
+        answer = await self._connection.exchange(request, self._connection.timeout + request.wait_ms / 1000)
+        if answer.HasField("fetch_error"):
+            raise frame_error(answer.fetch_error)
         return [FetchedJob(job, parsed) for job in answer.jobs]
-
-    async def _fetch_unary(self, frame: pb.LifecycleStreamRequest, timeout: float) -> pb.LifecycleStreamResponse:
-        """The deadline of `FetchBatch` is its wait. If that leaves too little for the answer, the next try has more."""
-        until = time.monotonic() + frame.wait_ms / 1000
-
-        def try_timeout(attempt: int) -> float:
-            return max(0.0, until - time.monotonic()) + _FETCH_ANSWER_S * 2.0 ** min(attempt, 30)
-
-        method, request = "WorkerService/FetchBatch", unary_fetch(frame)
-        fetched = await self._connection.call(
-            method, request, pb.FetchBatchResponse, timeout=timeout, try_timeout=try_timeout
-        )
-        return pb.LifecycleStreamResponse(jobs=fetched.jobs)
-
-    async def _explain(self, frame: pb.LifecycleStreamRequest) -> None:
-        """A refused frame has only a sentence. A dry run of the same fetch raises it with its reason and field."""
-        request = unary_fetch(frame)
-        fill(request, validate_only=True)
-        await self._connection.call("WorkerService/FetchBatch", request, pb.FetchBatchResponse)
 
     async def ack(
         self,
@@ -200,6 +168,7 @@ class WorkCalls(EnqueueCalls):
         agent_status: Literal["continue", "hold", "done"] | None = None,
         hold_reason: str = "",
         usage: Usage | None = None,
+        artifacts: Sequence[Artifact] = (),
         request_id: str | None = None,
     ) -> Acked:
         """Completes a leased job.
@@ -212,6 +181,7 @@ class WorkCalls(EnqueueCalls):
             agent_status: Of an agent job: how its iteration ends.
             hold_reason: With `hold`.
             usage: Since the last report.
+            artifacts: Up to 100 files that belong to the result.
 
         Raises:
             StaleFenceError: Another worker has the job.
@@ -226,6 +196,7 @@ class WorkCalls(EnqueueCalls):
             agent_status=agent_status or "",
             hold_reason=hold_reason,
             usage=usage_report(usage),
+            artifacts=artifact_messages(artifacts),
             request_id=request_id or new_request_id(),
         )
         answer = await self._connection.call("WorkerService/Ack", request, pb.AckResponse)
@@ -271,6 +242,8 @@ class WorkCalls(EnqueueCalls):
         delay: Duration = 0,
         cancel: bool = False,
         reason: str = "",
+        count_attempt: bool = False,
+        unstarted: bool = False,
         request_id: str | None = None,
     ) -> None:
         """Gives a leased job back. The attempt does not count.
@@ -279,6 +252,8 @@ class WorkCalls(EnqueueCalls):
             delay: The job waits so long before it can start again. Default: it is the next one of its queue.
             cancel: Nobody needs the job any more: it ends as cancelled.
             reason: Why, with `cancel`.
+            count_attempt: The attempt counts after all, and the job goes behind the others of its priority.
+            unstarted: You fetched the job ahead and never started it, so its count of `releases` does not rise.
         """
         request = pb.ReleaseRequest(
             job_id=job_id,
@@ -288,6 +263,8 @@ class WorkCalls(EnqueueCalls):
             delay_ms=millis("delay", delay),
             cancel=cancel,
             reason=reason,
+            count_attempt=count_attempt,
+            unstarted=unstarted,
         )
         await self._connection.call("WorkerService/Release", request, pb.ReleaseResponse)
 
@@ -375,27 +352,3 @@ class WorkCalls(EnqueueCalls):
                 until = time_of(said.lease_expires_at) if said.HasField("lease_expires_at") else None
                 all_of.jobs[job_id] = Lease(said.status == "ok", until, said.budget_exceeded)
         return all_of
-
-
-def frame_error(text: str) -> CorvoError:
-    """What a frame was answered: `OVERLOADED: ...`, or the reason why it is invalid."""
-    busy = text.startswith("OVERLOADED")
-    reason, code = ("OVERLOADED", "resource_exhausted") if busy else ("INVALID_ARGUMENT", "invalid_argument")
-    return error_of(text, reason=reason, code=code)
-
-
-def refuses_frames(error: CorvoError) -> bool:
-    """Whether a proxy does not know the method of frames, or has passed one on over HTTP/1.1."""
-    return error.code == "unimplemented" or "status: 505" in str(error)
-
-
-def unary_fetch(frame: pb.LifecycleStreamRequest) -> pb.FetchBatchRequest:
-    """The fetch of a frame as a unary call. The ID of the frame makes it safe to repeat, too."""
-    return pb.FetchBatchRequest(
-        queues=frame.queues,
-        worker_id=frame.worker_id,
-        hostname=frame.hostname,
-        lease_duration=frame.lease_duration,
-        count=frame.fetch_count,
-        request_id=frame.retry_id,
-    )

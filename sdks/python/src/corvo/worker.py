@@ -34,11 +34,12 @@ class Worker:
         jobs: Iterable[JobDefinition[Any, Any]],
         *,
         concurrency: int = 10,
-        prefetch: int = 0,
+        prefetch: int | None = None,
         lease: Duration = 60,
         wait: Duration = 20,
         order: Literal["fair", "strict"] = "fair",
         shutdown_timeout: Duration = 25,
+        stuck_grace: Duration = 30,
         signals: bool = True,
         worker_id: str | None = None,
         hostname: str | None = None,
@@ -54,15 +55,19 @@ class Worker:
             client: Made by `connect`. Several workers can share it.
             jobs: What it does, made by `job`; one for each queue, at most 100.
             concurrency: Handlers that run at the same time, 1 to 10,000.
-            prefetch: Jobs fetched ahead, 0 to 10,000. Raise it for jobs of a few milliseconds; by default no job waits
-                here while another worker is idle.
+            prefetch: How many jobs to fetch beyond the free slots, 0 to 10,000. By default, the worker fetches only as
+                many as it can start within 5 ms of measured handler time, at most 100, and releases those that have
+                waited for 250 ms. A number turns this off, and those jobs wait as long as it takes.
             lease: 3 to 86,400 s. Renewed every third of it. After a crash of this worker its jobs start elsewhere when
                 their lease has ended.
             wait: How long a fetch waits on the server for jobs, up to 60 s.
             order: `fair`: each queue in turn. `strict`: a queue is served when those before it in `jobs` are empty.
             shutdown_timeout: How long running jobs may finish after `stop`. Kubernetes kills after 30 s.
-            signals: `run` stops at SIGTERM and SIGINT; another one, at least 1 s later, ends the process. Needs the
-                main thread.
+            stuck_grace: How long a cancelled handler may keep running before the worker reuses its slot and logs it.
+                `/livez` fails when as many handlers are stuck as the worker has slots.
+            signals: Whether `run` drains the worker at SIGTERM and SIGINT. The process then reacts to the signal as it
+                would without the worker, unless it ends by itself. A second signal, at least 1 s later, ends the
+                process at once. This works only in the main thread.
             worker_id, hostname: Shown to operators, at most 255 bytes. Default: `host:pid` and the host.
             health: Address for `/livez`, `/readyz` and `/metrics`, for example `:8081`. Default: none.
             lifespan: Makes what handlers share, for example a connection pool; they find it in `job.state`.
@@ -79,7 +84,7 @@ class Worker:
         """
         self._client = client
         self._options = worker_options(
-            concurrency, prefetch, lease, wait, order, shutdown_timeout, worker_id, hostname, self._told
+            concurrency, prefetch, lease, wait, order, shutdown_timeout, stuck_grace, worker_id, hostname, self._told
         )
         self._definitions = by_queue(jobs, around_job)
         self._around_job = around_job
@@ -93,6 +98,7 @@ class Worker:
         self._loop: Any = None  # of `run`
         self._stopping = asyncio.Event()
         self._order = ""
+        self._jobs: Deliveries | None = None
         self._task: asyncio.Task[None] | None = None
 
     def use(self, middleware: Middleware) -> Self:
@@ -101,6 +107,16 @@ class Worker:
         `async def timed(job, call_next): ...; return await call_next()`.
         """
         self._middleware.append(middleware)
+        return self
+
+    def add(self, job: JobDefinition[Any, Any]) -> Self:
+        """Serves another kind of job. A running worker fetches from its queue at once.
+
+        Call it before `run`, or on the event loop of `run`. Raises like the constructor.
+        """
+        self._definitions.update(by_queue([*self._definitions.values(), job], self._around_job))
+        if self._jobs:
+            self._jobs.frames.add_queue(job.queue)
         return self
 
     async def __aenter__(self) -> Self:
@@ -115,7 +131,7 @@ class Worker:
             await self._task
 
     def stop(self) -> None:
-        """Fetches no more jobs. `run` returns when those in hand are finished. Can be called from any thread."""
+        """Stops fetching and releases unstarted jobs. `run` returns when the others finish. Any thread may call it."""
         if self._loop is None:
             self._stopping.set()
         else:
@@ -131,8 +147,8 @@ class Worker:
         if self._loop is not None:
             raise RuntimeError("a worker runs once: make another one")
         self._loop = asyncio.get_running_loop()
-        async with self._lifespan() if self._lifespan else nullcontext() as state:
-            with stopping_signals(self.stop) if self._signals else nullcontext():
+        with stopping_signals(self.stop) if self._signals else nullcontext():
+            async with self._lifespan() if self._lifespan else nullcontext() as state:
                 error = await self._work(state)
         if error:
             raise error
@@ -143,15 +159,16 @@ class Worker:
         if servers is None:
             raise TypeError("a worker needs a client with a server: see corvo.connect")
         handling = Handling(self._definitions, self._middleware, self._on_error, state, self._around_job)
-        jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
-        queues = list(self._definitions)
+        self._jobs = jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
+        queues = self._definitions.keys()
         beats = Heartbeats(
             connection, servers, self._options, queues, jobs.leases, lambda order: self._obey(order, jobs)
         )
         if self._health_address is not None:
             self._health = self._serve_health(self._health_address, jobs, beats)
         beats.start()
-        jobs.start()
+        if not self._stopping.is_set():
+            jobs.proceed()
         try:
             try:
                 await self._stopping.wait()
@@ -187,13 +204,13 @@ class Worker:
 
     def _serve_health(self, address: str, jobs: Deliveries, beats: Heartbeats) -> Health:
         def gauges() -> dict[str, int]:
-            return {"running": jobs.running, "slots": self._options.concurrency, "held": jobs.held}
+            return {"running": jobs.running, "slots": self._options.concurrency, "held": jobs.held, "stuck": jobs.stuck}
 
         def ready() -> bool:
-            answered_at = max(jobs.fetcher.answered_at, beats.answered_at)
+            answered_at = max(jobs.frames.answered_at, beats.answered_at)
             return answered_at > 0 and time.monotonic() - answered_at < 60
 
-        return Health(address, lambda: beats.alive, ready, gauges)
+        return Health(address, lambda: beats.alive and jobs.stuck < self._options.concurrency, ready, gauges)
 
     def _told(self, event: WorkerEvent) -> None:
         if self._health:

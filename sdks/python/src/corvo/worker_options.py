@@ -30,6 +30,7 @@ class WorkerEvent:
             `ack_refused`: the result came too late: somebody cancelled the job, or another worker has it.
             `report_refused`: the server could not be told about a failed or released job; the lease ends by itself.
             `given_up`: the job was still running when the worker's time to stop was over.
+            `stuck`: a handler is still running `stuck_grace` after its cancellation, so its slot is used again.
             `ordered`: an operator wants the worker to be `quiet` or to `stop`, which it does; `order` None: it works
                 again.
             `connection_lost`: something did not reach the server; it is repeated after `retry_in` seconds.
@@ -50,6 +51,7 @@ class WorkerEvent:
         "ack_refused",
         "report_refused",
         "given_up",
+        "stuck",
         "ordered",
         "connection_lost",
         "blocked",
@@ -66,9 +68,10 @@ _QUIET = frozenset({"started", "acked", "released"})
 
 def log_event(event: WorkerEvent) -> None:
     """Logs warnings with the logger `corvo`, and what goes well at the level DEBUG."""
-    parts = (event.job, event.detail, event.error, event.order and f"order: {event.order}")
     level = logging.DEBUG if event.type in _QUIET else logging.WARNING
-    log.log(level, "%s: %s", event.type.replace("_", " "), "; ".join(str(part) for part in parts if part))
+    if log.isEnabledFor(level):
+        parts = (event.job, event.detail, event.error, event.order and f"order: {event.order}")
+        log.log(level, "%s: %s", event.type.replace("_", " "), "; ".join(str(part) for part in parts if part))
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,11 +79,12 @@ class WorkerOptions:
     """Checked options of a worker. Durations are in seconds."""
 
     concurrency: int
-    prefetch: int
+    prefetch: int | None
     lease: int
     wait: float
     order: str
     shutdown_timeout: float
+    stuck_grace: float
     worker_id: str
     hostname: str
     on_event: Callable[[WorkerEvent], None]
@@ -95,11 +99,12 @@ class WorkerOptions:
 
 def worker_options(
     concurrency: int,
-    prefetch: int,
+    prefetch: int | None,
     lease: Duration,
     wait: Duration,
     order: str,
     shutdown_timeout: Duration,
+    stuck_grace: Duration,
     worker_id: str | None,
     hostname: str | None,
     on_event: Callable[[WorkerEvent], None],
@@ -107,11 +112,12 @@ def worker_options(
     """Raises `ValueError` with the name of what is out of range."""
     return WorkerOptions(
         concurrency=whole("concurrency", concurrency, 1, 10_000),
-        prefetch=whole("prefetch", prefetch, 0, 10_000),
+        prefetch=None if prefetch is None else whole("prefetch", prefetch, 0, 10_000),
         lease=math.ceil(seconds("lease", lease, 3, 86_400)),
         wait=seconds("wait", wait, 0.001, 60),
         order=one_of("order", order, ("fair", "strict")),
         shutdown_timeout=seconds("shutdown_timeout", shutdown_timeout),
+        stuck_grace=seconds("stuck_grace", stuck_grace),
         worker_id=short("worker_id", _worker_id() if worker_id is None else worker_id),
         hostname=short("hostname", socket.gethostname() if hostname is None else hostname),
         on_event=on_event,

@@ -1,0 +1,278 @@
+"""Calls to one URL in the Connect protocol (https://connectrpc.com/docs/protocol), over a pool of open connections.
+
+Each call has a connection to itself while it runs, and the calling thread or task does the I/O. A host name is resolved
+again for every new connection.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import socket
+import ssl
+import time
+from collections import deque
+from collections.abc import AsyncGenerator, Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, urlsplit
+
+from corvo.v1.worker_pb2 import ErrorDetail
+
+from .errors import CorvoError, closed_error, error_of, rejection, unavailable
+from .http1 import Body, Http1, Metadata, OnlyHttp2Error
+from .proxies import proxy_for
+from .sockets import DeadlineError, Patience, Socket
+
+if TYPE_CHECKING:
+    from .http2 import Http2
+
+SERVER_INFO = "/corvo.v1.WorkerService/GetServerInfo"
+_UNARY, _STREAM = "application/proto", "application/connect+proto"
+_END_OF_STREAM = 2
+_CONNECT_S = 3.0
+"""The time limit for connecting to one address, after which the next address of the host is tried."""
+_HANDSHAKE_S = 10.0
+_AGE_MAX_S = 30.0
+"""An older connection is not reused. This follows DNS changes, and stays below the idle timeouts of common proxies."""
+_IDLE_MAX = 64
+
+
+class Endpoint:
+    """One server or load balancer. Threads and event loops may share it. Calls raise `CorvoError`."""
+
+    def __init__(self, url: str, tls: Callable[[], ssl.SSLContext], *, http1_only: bool) -> None:
+        self.url = url
+        parts = urlsplit(url)
+        self._tls = tls if parts.scheme == "https" else None
+        self._host = (parts.hostname or "").encode("idna").decode()
+        self._port = parts.port or (443 if self._tls else 80)
+        self._bracketed = f"[{self._host}]" if ":" in self._host else self._host
+        self._authority = f"{self._bracketed}:{parts.port}" if parts.port else self._bracketed
+        self._proxy = proxy_for(parts.scheme, self._host, self._port)
+        self._prefix = quote(parts.path, safe="/%:@")
+        self._headers: Metadata = (("connect-protocol-version", "1"), ("accept-encoding", "identity"))
+        if self._proxy and not self._tls:
+            self._prefix = f"http://{self._authority}{self._prefix}"
+            self._headers += self._proxy.headers
+        self._may_use_http2 = not (http1_only or self._tls or self._proxy)
+        self._uses_http2 = False
+        self._idle: deque[Http1 | Http2] = deque()
+        self._sockets: set[Socket] = set()
+        self._closed: Callable[[], CorvoError] | None = None
+
+    async def unary(self, path: str, request: bytes, metadata: Metadata, patience: Patience) -> tuple[bytes, str]:
+        """Returns the response, and the URL of the leader if the server has forwarded the call to it."""
+        connection, headers = await self._request(path, _UNARY, request, metadata, patience)
+        try:
+            return await _read_all(connection, patience), headers.get("corvo-leader", "")
+        except (OSError, DeadlineError) as error:
+            raise self._broken(error, connection.socket) from None
+        finally:
+            self._release(connection)
+
+    async def stream(
+        self, path: str, body: Body, metadata: Metadata, patience: Patience
+    ) -> AsyncGenerator[bytes, None]:
+        """Sends messages that are wrapped by `envelope`, and then yields the messages of the response."""
+        if not isinstance(body, bytes) and self._may_use_http2:
+            await self.unary(SERVER_INFO, b"", metadata, patience)  # finds the HTTP version: the body can go only once
+        connection, _ = await self._request(path, _STREAM, body, metadata, patience)
+        buffer = bytearray()
+        try:
+            while part := await connection.read(patience):
+                buffer += part
+                while len(buffer) >= 5 and len(buffer) >= (end := 5 + int.from_bytes(buffer[1:5])):
+                    flags, message = buffer[0], bytes(buffer[5:end])
+                    del buffer[:end]
+                    if not flags & _END_OF_STREAM:
+                        yield message
+                    elif (said := _json(message).get("error")) is not None:
+                        raise self._connect_error(said)
+                    else:
+                        return
+            raise ConnectionError("the stream was cut off")
+        except (OSError, DeadlineError) as error:
+            raise self._broken(error, connection.socket) from None
+        finally:
+            self._release(connection)
+
+    async def _request(
+        self, path: str, content_type: str, body: Body, metadata: Metadata, patience: Patience
+    ) -> tuple[Http1 | Http2, dict[str, str]]:
+        """Returns the connection, from which the body of a successful response can be read, and the headers."""
+        connection = self._take_idle() or await self._connect(patience)
+        sent = (("content-type", content_type), *self._headers, *metadata)
+        try:
+            status, headers = await connection.request(self._prefix + path, sent, body, patience)
+            if status == 200 and headers.get("content-type", "").startswith(content_type):
+                return connection, headers
+            raise self._http_error(status, await _read_all(connection, patience))
+        except BaseException as error:
+            self._release(connection)
+            if not isinstance(error, (OSError, DeadlineError)):
+                raise
+            if not (isinstance(error, OnlyHttp2Error) and self._may_use_http2 and isinstance(body, bytes)):
+                raise self._broken(error, connection.socket) from None
+        self._uses_http2 = True
+        return await self._request(path, content_type, body, metadata, patience)
+
+    # The pool.
+
+    def _take_idle(self) -> Http1 | Http2 | None:
+        while self._idle:
+            try:
+                connection = self._idle.pop()
+            except IndexError:  # another thread was faster
+                break
+            # If an idle connection is readable, the peer has closed it.
+            if time.monotonic() - connection.socket.opened_at < _AGE_MAX_S and not connection.socket.poll(False, 0):
+                return connection
+            self._discard(connection.socket)
+        return None
+
+    def _release(self, connection: Http1 | Http2) -> None:
+        if not connection.reusable or connection.socket.aborted or len(self._idle) >= _IDLE_MAX:
+            self._discard(connection.socket, reset=not connection.reusable)
+            return
+        self._idle.append(connection)
+        if self._closed:
+            self.close_idle()
+
+    def _discard(self, one: Socket, *, reset: bool = False) -> None:
+        self._sockets.discard(one)
+        one.close(reset=reset)
+
+    def close_idle(self) -> None:
+        """Closes the connections that are not in use, so that the next call opens a new one."""
+        with suppress(IndexError):
+            while True:
+                self._discard(self._idle.pop().socket)
+
+    def close(self, error: Callable[[], CorvoError] = closed_error) -> None:
+        """Makes running and later calls fail with an error."""
+        self._closed = error
+        self.close_idle()
+        for one in self._sockets.copy():
+            one.abort(error())
+
+    def close_inherited(self) -> None:
+        """In a forked process, lets go of the parent's connections."""
+        for one in self._sockets:
+            one.close_inherited()
+
+    async def _connect(self, patience: Patience) -> Http1 | Http2:
+        host, port = (self._proxy.host, self._proxy.port) if self._proxy else (self._host, self._port)
+        tls = self._tls() if self._tls else None
+        try:
+            addresses = await _resolve(host, port, patience)
+        except OSError as error:
+            raise unavailable(f"no response from {self.url}: cannot resolve {host}: {error}") from None
+        for left, (family, *_, address) in zip(reversed(range(len(addresses))), addresses, strict=True):
+            one = None
+            try:
+                one = Socket(family)
+                self._sockets.add(one)
+                if self._closed:
+                    raise self._closed()
+                await one.connect(address, replace(patience, silence=_CONNECT_S))
+                return await self._start(one, tls, replace(patience, silence=_HANDSHAKE_S))
+            except BaseException as error:
+                if one:
+                    self._discard(one)
+                if not isinstance(error, (OSError, DeadlineError)):
+                    raise
+                if not left or isinstance(error, (DeadlineError, ssl.SSLError)) or (one and one.aborted):
+                    raise self._broken(error, one) from None
+        raise unavailable(f"no response from {self.url}: {host} has no address")
+
+    async def _start(self, one: Socket, tls: ssl.SSLContext | None, patience: Patience) -> Http1 | Http2:
+        if tls and self._proxy:
+            await Http1(one, f"{self._bracketed}:{self._port}").tunnel(self._proxy.headers, patience)
+        if tls:
+            await one.start_tls(tls, self._host, patience)
+        if self._uses_http2:
+            from .http2 import Http2  # noqa: PLC0415 - few programs need it
+
+            return Http2(one, self._authority)
+        return Http1(one, self._authority)
+
+    # Errors.
+
+    def _broken(self, error: Exception, one: Socket | None) -> CorvoError:
+        """The error for a call without a response."""
+        if one and one.aborted:
+            return one.aborted
+        self.close_idle()  # they have probably met the same fate
+        if isinstance(error, DeadlineError):
+            message = f"no response from {self.url} within the timeout"
+            return error_of(message, reason="TIMEOUT", code="deadline_exceeded")
+        self._uses_http2 = False  # the peer may have been replaced
+        if self._proxy:
+            return unavailable(f"no response from {self.url} through the proxy {self._proxy.host}: {error}")
+        if isinstance(error, ConnectionRefusedError):
+            advice = "Start one with `npx -p @corvo/cli corvo dev`, or set CORVO_SERVER to the address of yours."
+            return unavailable(f"no server listens at {self.url}. {advice}")
+        return unavailable(f"no response from {self.url}: {error}")
+
+    def _http_error(self, status: int, body: bytes) -> CorvoError:
+        said = _json(body)
+        if said.get("details") or (status != 413 and said.get("code") in _CODES):
+            return self._connect_error(said)
+        if status == 413:
+            remedy = "Send less at once, or raise the proxy's limit (`client_max_body_size` in nginx)."
+            message = f"the request is too large for a proxy at {self.url} (HTTP status 413). {remedy}"
+            return error_of(message, reason="TOO_LARGE", code="invalid_argument")
+        message = f"{self.url} responded with HTTP status {status}, and the response does not come from Corvo's API"
+        if code := {401: "unauthenticated", 403: "permission_denied"}.get(status):
+            return error_of(message, reason=code.upper(), code=code)
+        return unavailable(message)  # even a 404, which a proxy may send while its routes change
+
+    def _connect_error(self, said: dict[str, Any]) -> CorvoError:
+        code, message = str(said.get("code", "unknown")), str(said.get("message") or "the call failed")
+        with suppress(Exception):  # the details of another program may have any form
+            for detail in said["details"]:
+                if detail["type"] == ErrorDetail.DESCRIPTOR.full_name:
+                    return rejection(code, message, ErrorDetail.FromString(base64.b64decode(detail["value"] + "==")))
+        if code not in _CODES:
+            return unavailable(f"no response from {self.url}: {message}")
+        return error_of(message, reason="TIMEOUT" if code == "deadline_exceeded" else code.upper(), code=code)
+
+
+_CODES = (
+    "invalid_argument",
+    "not_found",
+    "failed_precondition",
+    "unauthenticated",
+    "permission_denied",
+    "unimplemented",
+    "deadline_exceeded",
+)
+"""The codes that are taken at face value in an error without Corvo's `ErrorDetail`. Others count as an outage."""
+
+
+def envelope(message: bytes) -> bytes:
+    """Wraps a message of a stream."""
+    return b"\0" + len(message).to_bytes(4) + message
+
+
+async def _resolve(host: str, port: int, patience: Patience) -> list[Any]:
+    try:
+        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+    except socket.gaierror:
+        return await patience.waiter.call(socket.getaddrinfo, host, port, 0, socket.SOCK_STREAM)
+
+
+async def _read_all(connection: Http1 | Http2, patience: Patience) -> bytes:
+    parts = []
+    while part := await connection.read(patience):
+        parts.append(part)
+    return b"".join(parts)
+
+
+def _json(body: bytes) -> dict[str, Any]:
+    with suppress(ValueError):
+        if isinstance(value := json.loads(body), dict):
+            return value
+    return {}
