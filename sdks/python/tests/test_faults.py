@@ -287,7 +287,13 @@ async def test_a_frame_that_is_too_large_is_split_until_the_cause_fails_alone(qu
     assert len(set(rejected)) == len(rejected)
 
 
-async def test_a_refused_connection_says_how_to_get_a_server() -> None:
+@pytest.mark.parametrize("is_default", [True, False])
+async def test_a_refused_connection_says_how_to_get_a_server_only_at_the_default_url(
+    is_default: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if is_default:
+        monkeypatch.setattr("corvo.endpoint.DEFAULT_URL", "http://127.0.0.1:1")
     async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
-        with pytest.raises(corvo.UnavailableError, match=r"at http://127.0.0.1:1\..*corvo dev.*CORVO_SERVER"):
+        with pytest.raises(corvo.UnavailableError, match=r"http://127\.0\.0\.1:1") as refused:
             await client.enqueue("q", 1)
+    assert ("corvo dev`, or set CORVO_SERVER" in str(refused.value)) == is_default

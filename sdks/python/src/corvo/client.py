@@ -17,6 +17,7 @@ from .batches import Batches
 from .budgets import Budgets
 from .connection import Connection
 from .durations import Duration, one_of, seconds, whole
+from .endpoint import DEFAULT_URL
 from .errors import JobFailedError
 from .event_calls import EventCalls
 from .finished import Endings
@@ -197,7 +198,7 @@ def connection(
     if follow_leader is None:
         follow_leader = _variable("CORVO_FOLLOW_LEADER", "true", "false", "1", "0") in ("true", "1")
     chosen = one_of("transport", transport, _TRANSPORTS) if transport else _variable("CORVO_TRANSPORT", *_TRANSPORTS)
-    urls = addresses(url or os.environ.get("CORVO_SERVER") or "http://localhost:8080")
+    urls = addresses(url or os.environ.get("CORVO_SERVER") or DEFAULT_URL)
     servers = Servers(urls, tls or Tls(), follow_leader=follow_leader, http1_only=chosen == "http1")
     return Connection(
         wire=Blocking(servers) if blocking else Awaiting(servers),

@@ -28,6 +28,7 @@ from .sockets import DeadlineError, Patience, Socket
 if TYPE_CHECKING:
     from .http2 import Http2
 
+DEFAULT_URL = "http://localhost:8080"
 SERVER_INFO = "/corvo.v1.WorkerService/GetServerInfo"
 _UNARY, _STREAM = "application/proto", "application/connect+proto"
 _END_OF_STREAM = 2
@@ -211,7 +212,7 @@ class Endpoint:
         self._uses_http2 = False  # the peer may have been replaced
         if self._proxy:
             return unavailable(f"no response from {self.url} through the proxy {self._proxy.host}: {error}")
-        if isinstance(error, ConnectionRefusedError):
+        if isinstance(error, ConnectionRefusedError) and self.url == DEFAULT_URL:  # elsewhere it is an outage
             advice = "Start one with `npx -p @corvo/cli corvo dev`, or set CORVO_SERVER to the address of yours."
             return unavailable(f"no server listens at {self.url}. {advice}")
         return unavailable(f"no response from {self.url}: {error}")
