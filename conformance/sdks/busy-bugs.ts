@@ -1,20 +1,22 @@
-import type { Answer, Driver, DriverEvent } from "./driver.js";
+// Bugs that the account of `busy.ts` must show. Each changes what a driver is told or what it says, so that its SDK seems
+// to have the bug.
+import type { Answer, DriverEvent } from "./driver.js";
 
 type Args = Record<string, unknown>;
 
-/** Changes what a driver is told and what it answers, so that its SDK seems to have a bug. Tests the account of `busy.ts`. */
 export interface Bug {
   /** What the SDK does wrong. */
   what: string;
   request?: (verb: string, args: Args) => Args;
   answer?: (verb: string, answer: Answer) => Answer;
+  events?: (event: DriverEvent) => DriverEvent[];
 }
 
-/** Bugs that the account of a busy SDK must show, with what it says. `stuckJobs` is how many jobs never finish. */
+/** `shown` is what the account says, and `stuckJobs` is how many jobs never finish. */
 export const busyBugs: readonly (Bug & { shown: RegExp; stuckJobs?: number })[] = [
   {
     what: "adds a job twice",
-    shown: /^there are \d+ jobs, but \d+ were added$/,
+    shown: /^job 0 was added 2 times/,
     request(verb, args) {
       const jobs = args.jobs as unknown[];
       return verb === "enqueueMany" ? { ...args, jobs: [...jobs, jobs[0]] } : args;
@@ -26,43 +28,22 @@ export const busyBugs: readonly (Bug & { shown: RegExp; stuckJobs?: number })[] 
   },
   {
     what: "acknowledges with the result of another job",
-    shown: /^job_\w+ has the result 8, not 7$/,
-    request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, outcome: { return: 8 } } : args),
+    shown: /^job_\w+ has the result "job 8, attempt 1", not "job 7, attempt \d+"$/,
+    request: (verb, args) => (finishesJob7(verb, args) ? { ...args, outcome: { return: "job 8, attempt 1" } } : args),
   },
   {
-    what: "forgets a job in hand",
-    shown: /^job_\w+ is active$/,
+    what: "forgets a job that is running",
+    shown: /^job_\w+ is active/,
     stuckJobs: 1,
-    request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, run: "none" } : args),
+    request: (verb, args) => (finishesJob7(verb, args) ? { ...args, run: "none" } : args),
+  },
+  {
+    what: "completes a job twice",
+    shown: /^job_\w+ was completed 2 times$/,
+    events: (event) => (event.type === "acked" ? [event, event] : [event]),
   },
 ];
 
-const returned = ({ outcome }: Args): unknown => (outcome as Args).return;
-
-/** A driver with a bug. */
-export class Planted implements Driver {
-  readonly name: string;
-  readonly verbs?: ReadonlySet<string>;
-
-  constructor(
-    private readonly driver: Driver,
-    private readonly bug: Bug,
-  ) {
-    this.name = driver.name;
-    this.verbs = driver.verbs;
-  }
-
-  async request(verb: string, args: Args): Promise<Answer> {
-    const answer = await this.driver.request(verb, this.bug.request?.(verb, args) ?? args);
-    return this.bug.answer?.(verb, answer) ?? answer;
-  }
-  event(wanted: Args, withinMs: number): Promise<DriverEvent> {
-    return this.driver.event(wanted, withinMs);
-  }
-  forget(): void {
-    this.driver.forget();
-  }
-  close(): Promise<void> {
-    return this.driver.close();
-  }
+function finishesJob7(verb: string, { outcome }: Args): boolean {
+  return verb === "finish" && String((outcome as Args).return).startsWith("job 7,");
 }

@@ -49,7 +49,8 @@ export class ProcessDriver implements Driver {
   private readonly events: DriverEvent[] = [];
   private waiting: Waiting[] = [];
   private lastId = 0;
-  private over: string | undefined;
+  /** Why the process has ended, with its last logs. It is undefined while the process runs. */
+  ending: string | undefined;
   private lastLogs = "";
   /** Resolves with the exit status as a shell reports it: a signal's number is added to 128. */
   readonly exit: Promise<number>;
@@ -70,8 +71,8 @@ export class ProcessDriver implements Driver {
     child.stdin?.on("error", () => {}); // its exit says more
     this.exit = new Promise((resolve) => {
       const end = (why: string, status: number): void => {
-        this.over ??= `the driver has ended: ${why}`;
-        for (const answer of this.answers.values()) answer({ error: { reason: "CRASH", message: this.over } });
+        this.ending ??= `the driver has ended: ${why}`;
+        for (const answer of this.answers.values()) answer({ error: { reason: "CRASH", message: this.ending } });
         this.answers.clear();
         resolve(status);
       };
@@ -122,7 +123,7 @@ export class ProcessDriver implements Driver {
   }
 
   request(verb: string, args: Record<string, unknown>): Promise<Answer> {
-    if (this.over !== undefined) return Promise.resolve({ error: { reason: "CRASH", message: this.over } });
+    if (this.ending !== undefined) return Promise.resolve({ error: { reason: "CRASH", message: this.ending } });
     const id = ++this.lastId;
     const line = JSON.stringify({ id, verb, args });
     this.log(`${this.name} < ${line}`);
@@ -134,12 +135,12 @@ export class ProcessDriver implements Driver {
     const fits = (event: DriverEvent): boolean => difference(event, wanted) === undefined;
     const at = this.events.findIndex(fits);
     if (at >= 0) return Promise.resolve(this.events.splice(at, 1)[0]);
-    if (this.over !== undefined) return Promise.reject(new Error(this.over));
+    if (this.ending !== undefined) return Promise.reject(new Error(this.ending));
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.waiting = this.waiting.filter((one) => one !== waiting);
         const others = this.events.slice(-5).map((event) => JSON.stringify(event).slice(0, 300));
-        const seen = this.over ?? `the last ones were: ${others.join(", ") || "none"}`;
+        const seen = this.ending ?? `the last ones were: ${others.join(", ") || "none"}`;
         reject(new Error(`no event ${JSON.stringify(wanted)} within ${withinMs} ms; ${seen}`));
       }, withinMs);
       const take = (event: DriverEvent): void => {
@@ -175,7 +176,7 @@ export class ProcessDriver implements Driver {
     try {
       said = JSON.parse(line) as typeof said;
     } catch {
-      this.over ??= `the driver wrote a line that is not JSON: ${line.slice(0, 200)}`;
+      this.ending ??= `the driver wrote a line that is not JSON: ${line.slice(0, 200)}`;
       return void this.child.kill();
     }
     if (said.event !== undefined) return this.happened(said as DriverEvent);
