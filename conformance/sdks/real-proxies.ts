@@ -19,6 +19,8 @@ export interface ProxyOptions {
   http2?: boolean;
   /** Whether the proxy speaks HTTP/2 to the servers: `grpc_pass` in nginx, and `proto h2` in HAProxy. */
   http2Upstream?: boolean;
+  /** Whether the proxy passes on the client's address and the `Host` header, as docs/proxies.md recommends. */
+  forwardsHeaders?: boolean;
   /** A path such as `/corvo`, below which nginx serves the API. */
   path?: string;
   /** nginx's `client_max_body_size`, in place of the default of 1 MiB. */
@@ -38,7 +40,8 @@ export const serverName = "queue.corvo.test";
 
 /** Returns what a user adds to nginx's configuration. docs/proxies.md shows it. */
 export function nginxSite(options: ProxyOptions, { listen, servers, certificates }: Wiring): string {
-  const { tls, http2, http2Upstream, path = "", bodySizeMax } = options;
+  const { tls, http2, http2Upstream, forwardsHeaders, path = "", bodySizeMax } = options;
+  const module = http2Upstream ? "grpc" : "proxy";
   return [
     "upstream corvo {",
     ...servers.map((server) => `    server ${server};`),
@@ -51,6 +54,8 @@ export function nginxSite(options: ProxyOptions, { listen, servers, certificates
     `    location ${path}/ {`,
     path && `        rewrite ^${path}(/.*)$ $1 break;`,
     http2Upstream ? "        grpc_pass grpc://corvo;" : "        proxy_pass http://corvo;",
+    forwardsHeaders && `        ${module}_set_header Host $http_host;`,
+    forwardsHeaders && `        ${module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for;`,
     "    }",
     "}",
   ]
@@ -59,11 +64,12 @@ export function nginxSite(options: ProxyOptions, { listen, servers, certificates
 }
 
 /** Returns what a user adds to HAProxy's configuration. docs/proxies.md shows it. */
-export function haproxySite({ http2Upstream }: ProxyOptions, { listen, servers }: Wiring): string {
+export function haproxySite({ http2Upstream, forwardsHeaders }: ProxyOptions, { listen, servers }: Wiring): string {
   return [
     "listen corvo",
     `    bind ${listen}`,
     "    balance roundrobin",
+    ...(forwardsHeaders ? ["    option forwardfor"] : []),
     ...servers.map((server, i) => `    server node-${i + 1} ${server} check${http2Upstream ? " proto h2" : ""}`),
   ].join("\n");
 }

@@ -5,15 +5,15 @@
 - name: "a producer and a worker work behind {what}"
   each:
     - { what: nginx with grpc_pass, proxy: { program: nginx, http2: true, http2Upstream: true } }
-    - { what: nginx with grpc_pass and TLS, proxy: { program: nginx, tls: true, http2: true, http2Upstream: true } }
+    - { what: nginx with grpc_pass and TLS, proxy: { program: nginx, tls: true, http2: true, http2Upstream: true, forwardsHeaders: true } }
     - { what: nginx with proxy_pass, proxy: { program: nginx } }
     - { what: nginx with proxy_pass and TLS, proxy: { program: nginx, tls: true } }
     - { what: nginx with http2 and proxy_pass, proxy: { program: nginx, http2: true } }
     - { what: "nginx with http2, proxy_pass and TLS", proxy: { program: nginx, tls: true, http2: true } }
-    - { what: nginx with proxy_pass below a path, proxy: { program: nginx, path: /jobs/corvo } }
+    - { what: nginx with proxy_pass below a path, proxy: { program: nginx, path: /jobs/corvo, forwardsHeaders: true } }
     - { what: nginx with grpc_pass below a path, proxy: { program: nginx, tls: true, http2: true, http2Upstream: true, path: /corvo } }
     - { what: HAProxy, proxy: { program: haproxy } }
-    - { what: HAProxy with proto h2, proxy: { program: haproxy, http2Upstream: true } }
+    - { what: HAProxy with proto h2, proxy: { program: haproxy, http2Upstream: true, forwardsHeaders: true } }
   steps:
     - proxy: $proxy
       as: front
