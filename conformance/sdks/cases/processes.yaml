@@ -52,17 +52,13 @@
     - exited:
       gives: { status: $any }
 
-# The limit is below the time after which a server or an SDK would close an idle connection.
+# The pause lets an SDK open its stream. The limit is below the time after which a server or an SDK would close an idle connection.
 - name: an idle client lets its process exit
-  tags: [streams]
   steps:
     - process:
     - connect:
-    - &streaming
-      route: { verb: enqueue, queue: =warm, payload: 0 }
-      gives: { frames: $any, requests: 0 }
-      eventually: true
-    - pause: 200
+    - *enqueue
+    - pause: 500
     - *enqueue
     - job: { id: $job.id }
     - leave:
@@ -72,11 +68,12 @@
 
 # Serverless platforms freeze a process between two requests.
 - name: a client works after its process was frozen and its connections were closed
-  tags: [streams]
   steps:
     - process:
     - connect:
-    - *streaming
+    - enqueue: { queue: =warm, payload: 0 }
+    - pause: 500
+    - enqueue: { queue: =warm, payload: 0 }
     - signal: SIGSTOP
     - net: { down: true }
     - net: {}
