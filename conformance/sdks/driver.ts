@@ -98,7 +98,10 @@ export class ProcessDriver implements Driver {
       stdio: ["pipe", "pipe", "pipe"],
     });
     const driver = new ProcessDriver(name, child, prepared, root, log, heard);
-    const ready = await driver.event({ event: "ready" }, 60_000);
+    const ready = await driver.event({ event: "ready" }, 60_000).catch(async (cause) => {
+      await driver.kill();
+      throw new Error(`the driver for ${name} did not start`, { cause });
+    });
     if (ready.protocol !== 1) throw new Error(`${name} speaks protocol ${String(ready.protocol)}, not 1`);
     return driver;
   }
