@@ -29,7 +29,7 @@ export {
 } from "./job.js";
 export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
 export type { Backoff } from "./retry.js";
-export type { ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
+export type { JobSchedule, ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
 export type { StandardSchema } from "./schema.js";
 export type {
   BulkAction,

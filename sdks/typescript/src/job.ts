@@ -1,4 +1,5 @@
 import type { AgentLimits } from "./agent.js";
+import type { JobSchedule } from "./schedules.js";
 import type { SchemaInput, SchemaOutput, StandardSchema } from "./schema.js";
 
 /**
@@ -9,6 +10,7 @@ export interface JobDefinition<Payload, Result = void, Received = Payload> {
   readonly queue: string;
   readonly options: EnqueueOptions;
   readonly schema?: StandardSchema<unknown, Received>;
+  readonly schedules?: readonly JobSchedule<unknown>[];
   /** Types only; never present at run time. */
   readonly types?: { payload: Payload; result: Result };
 }
@@ -137,17 +139,22 @@ export function followUp<Payload>(
  */
 export function defineJob<Schema extends StandardSchema, Result = unknown>(
   queue: string,
-  options: EnqueueOptions & { schema: Schema },
+  options: EnqueueOptions & Scheduled<SchemaInput<Schema>> & { schema: Schema },
 ): JobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
 export function defineJob<Payload, Result = void>(
   queue: KeptByJson<Payload>,
-  options?: EnqueueOptions & { schema?: undefined },
+  options?: EnqueueOptions & Scheduled<Payload> & { schema?: undefined },
 ): JobDefinition<Payload, Result>;
 export function defineJob(
   queue: string,
-  { schema, ...options }: EnqueueOptions & { schema?: StandardSchema } = {},
+  { schema, schedule, ...options }: EnqueueOptions & Scheduled<unknown> & { schema?: StandardSchema } = {},
 ): JobDefinition<unknown, unknown> {
-  return { queue: checkedQueue(queue), options, schema };
+  return { queue: checkedQueue(queue), options, schema, ...(schedule && { schedules: [schedule].flat() }) };
+}
+
+interface Scheduled<Payload> {
+  /** When this job runs by itself. Workers that handle the job and have the option `scheduleSet` declare it. Default: never. */
+  schedule?: JobSchedule<NoInfer<Payload>> | readonly JobSchedule<NoInfer<Payload>>[];
 }
 
 type KeptByJson<Payload> =

@@ -1,8 +1,15 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
 import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
-import { CatchUpPolicy, OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import {
+  CatchUpPolicy,
+  type DeclareSchedulesRequestSchema,
+  OverlapPolicy,
+  type Schedule,
+  ScheduleService,
+} from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
-import type { EnqueueOptions, JobDefinition } from "./job.js";
+import type { AnyJob, EnqueueOptions, JobDefinition } from "./job.js";
 import { lazyClient } from "./lazy.js";
 import { checkedRequest } from "./requests.js";
 
@@ -23,7 +30,19 @@ export interface ScheduleOptions {
   job?: Omit<EnqueueOptions, "scheduledAt" | "delayMs">;
 }
 
+/** A schedule that is part of a job's definition. A worker with the option `scheduleSet` declares it. */
+export interface JobSchedule<Payload> extends ScheduleOptions {
+  /** Five or six cron fields, `@daily` and the like, or `@every 5m`. */
+  cron: string;
+  /** The payload of each job. Default: `{}`. */
+  payload?: Payload;
+  /** Identifies the schedule in its namespace. Default: the job's queue. */
+  name?: string;
+}
+
 export interface ScheduleInfo {
+  /** The set that declares the schedule in code. Empty if it was created by hand. */
+  set: string;
   name: string;
   id: string;
   cron: string;
@@ -73,23 +92,19 @@ export class Schedules {
     payload: NoInfer<Payload>,
     options: ScheduleOptions & ChangeOptions = {},
   ): Promise<{ id: string; replaced: boolean }> {
-    const { timezone = "", jitter = "", paused, description = "" } = options;
-    const request = {
-      name,
-      cron,
-      timezone,
-      // A kind of job can have a delay, but the schedule says when its jobs run.
-      job: await checkedRequest(job, payload, { ...options.job, scheduledAt: undefined, delayMs: undefined }),
-      overlap: overlapNumbers[options.overlap ?? "skip"],
-      catchUp: catchUpNumbers[options.catchUp ?? "last"],
-      jitter,
-      paused,
-      description,
-    };
+    const request = await scheduleRequest(name, cron, job, payload, options);
     const { id, replaced } = await this.calls.change(options, (o, requestId) =>
       this.rpc.putSchedule({ ...request, requestId }, o),
     );
     return { id, replaced };
+  }
+
+  /** @internal Repeating a declaration is harmless, so it has no request ID. */
+  declare(
+    request: MessageInitShape<typeof DeclareSchedulesRequestSchema>,
+    options: CallOptions,
+  ): Promise<{ repeatAfterMs: number }> {
+    return this.calls.repeat(options, (o) => this.rpc.declareSchedules(request, o));
   }
 
   /** Rejects with reason `NOT_FOUND` when there is none. */
@@ -140,6 +155,29 @@ export class Schedules {
   }
 }
 
+/** Builds one schedule as the server takes it. Rejects if the payload does not match the schema of the job. */
+export async function scheduleRequest(
+  name: string,
+  cron: string,
+  job: AnyJob,
+  payload: unknown,
+  options: ScheduleOptions,
+) {
+  const { timezone = "", jitter = "", paused, description = "" } = options;
+  return {
+    name,
+    cron,
+    timezone,
+    // A kind of job can have a delay, but the schedule says when its jobs run.
+    job: await checkedRequest(job, payload, { ...options.job, scheduledAt: undefined, delayMs: undefined }),
+    overlap: overlapNumbers[options.overlap ?? "skip"],
+    catchUp: catchUpNumbers[options.catchUp ?? "last"],
+    jitter,
+    paused,
+    description,
+  };
+}
+
 const overlapNumbers = {
   skip: OverlapPolicy.SKIP,
   allow: OverlapPolicy.ALLOW,
@@ -158,6 +196,7 @@ const date = (at: Timestamp | undefined): Date | undefined => at && timestampDat
 function scheduleInfo(s: Schedule): ScheduleInfo {
   return {
     name: s.name,
+    set: s.set,
     id: s.id,
     cron: s.cron,
     timezone: s.timezone,

@@ -56,6 +56,11 @@ export interface WorkerOptions {
    * while a handler blocks the event loop. Default: off.
    */
   health?: string | number;
+  /**
+   * The name under which the worker declares the schedules of its jobs, usually that of your application. The server deletes the
+   * schedules of this set that are no longer declared. It is required if a job has a schedule, and `""` declares nothing.
+   */
+  scheduleSet?: string;
   /** Told what a person or a metric may want to know. Default: what needs attention becomes a warning of the process (`process.emitWarning`). */
   onEvent?: (event: WorkerEvent) => void;
 }
@@ -88,9 +93,14 @@ export type WorkerEvent =
   /** An operator wants the worker to be quiet or to stop, which it does by itself; empty: it may work again. */
   | { type: "ordered"; order: WorkerOrder }
   /** Something did not reach the server; it is tried again. */
-  | { type: "connection_lost"; during: "fetch" | "ack" | "heartbeat"; error: CorvoError; retryInMs: number };
+  | {
+      type: "connection_lost";
+      during: "fetch" | "ack" | "heartbeat" | "schedules";
+      error: CorvoError;
+      retryInMs: number;
+    };
 
-export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onError" | "health" | "prefetch">> & {
+export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "scheduleSet" | "onError" | "health" | "prefetch">> & {
   prefetch: number | undefined;
   onError: OnError | undefined;
   health: HealthAddress | undefined;

@@ -3,10 +3,11 @@ import type { Handler, Handling, OnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { describe } from "./failure.js";
 import { Vitals } from "./health.js";
-import { type JobDefinition, queueOf } from "./job.js";
+import { type AnyJob, type JobDefinition, queueOf } from "./job.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import { checkedMs } from "./retry.js";
+import { ScheduleSet } from "./schedule-set.js";
 import { stopOnSignal } from "./signals.js";
 import { sdkName, sdkVersion } from "./transport-options.js";
 import type { WorkerFacts, WorkerOrder } from "./views.js";
@@ -50,6 +51,7 @@ export class Worker {
   private heard = false;
   private readonly vitals = new Vitals();
   private readonly keeper: LeaseKeeper;
+  private readonly schedules: ScheduleSet;
   private readonly loop: WorkLoop;
   private readonly o: ResolvedWorkerOptions;
 
@@ -58,6 +60,7 @@ export class Worker {
     options: WorkerOptions = {},
   ) {
     this.o = resolveWorkerOptions(options);
+    this.schedules = new ScheduleSet(options.scheduleSet);
     const { leaseSeconds, health, concurrency } = this.o;
     this.vitals.set("slots", concurrency);
     const tell = (event: WorkerEvent): void => this.tell(event);
@@ -88,6 +91,7 @@ export class Worker {
     const queue = queueOf(job);
     if (this.handlings.has(queue)) throw new Error(`queue "${queue}" has a handler already`);
     if (this.handlings.size >= 100) throw new Error("a worker serves at most 100 queues");
+    this.schedules.add(job as AnyJob);
     this.handlings.set(queue, {
       handler: handler as Handler<unknown, unknown>,
       schema: typeof job === "string" ? undefined : job.schema,
@@ -118,10 +122,17 @@ export class Worker {
     this.ran = true;
     this.loop.deliveries.keepContext();
     const endSignals = this.o.signals ? stopOnSignal(this.stop) : undefined;
+    const declaring = this.schedules.run(this.client, (error, retryInMs) =>
+      this.tell({ type: "connection_lost", during: "schedules", error, retryInMs }),
+    );
+    declaring.catch(this.stop);
     try {
       await this.keeper.start();
       await this.work();
+      this.schedules.stop();
+      await declaring;
     } finally {
+      this.schedules.stop();
       endSignals?.();
     }
   }
@@ -140,7 +151,10 @@ export class Worker {
    * Stops fetching, and releases the jobs that have not started. `run` resolves when the running jobs are finished. You can
    * pass this function on as it is: `signal.addEventListener("abort", worker.stop)`.
    */
-  readonly stop = (): void => this.loop.stop();
+  readonly stop = (): void => {
+    this.schedules.stop();
+    this.loop.stop();
+  };
 
   /** Quiet: nothing more is fetched until the server takes it back. */
   private obey(order: WorkerOrder): void {

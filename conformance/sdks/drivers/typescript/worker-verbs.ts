@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { agent, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
+import { agent, defineJob, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
 import { type Args, clientOf, clientVerbs, delivery, described, newJob, UnsupportedVerb } from "./client-verbs.js";
 
 interface Run {
@@ -56,8 +56,12 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, handlerTimeoutMs, echo } of handlers) {
-        worker.handle(queue, handler(name, echo), { handlerTimeoutMs });
+      for (const { queue, handlerTimeoutMs, schedules, echo } of handlers) {
+        worker.handle(
+          schedules ? defineJob<unknown, unknown>(queue, { schedule: schedules }) : queue,
+          handler(name, echo),
+          { handlerTimeoutMs },
+        );
       }
       workers.set(name, worker);
       worker.run().then(

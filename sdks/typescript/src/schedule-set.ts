@@ -1,0 +1,60 @@
+// Declares the schedules of a worker's jobs as one named set. The worker repeats the declaration for as long as it runs,
+// which is how the server knows which versions of the application are alive during a deploy or a rollback.
+import type { CorvoClient } from "./client.js";
+import { type CorvoError, toCorvoError } from "./errors.js";
+import type { AnyJob } from "./job.js";
+import { pause } from "./retry.js";
+import { scheduleRequest } from "./schedules.js";
+
+const retryMs = 5_000;
+/** Errors with these codes are mistakes in the code or in the worker's key, which a retry cannot fix. */
+const permanentCodes = new Set(["invalid_argument", "unauthenticated", "permission_denied", "unimplemented"]);
+
+export class ScheduleSet {
+  private readonly jobs: Exclude<AnyJob, string>[] = [];
+  private readonly stopping = new AbortController();
+  private hasStarted = false;
+
+  /** `name` is the worker's option `scheduleSet`. */
+  constructor(private readonly name: string | undefined) {}
+
+  /** Adds the schedules of a job. Throws if they could never be declared. */
+  add(job: AnyJob): void {
+    if (typeof job === "string" || !job.schedules?.length || this.name === "") return;
+    if (this.name === undefined)
+      throw new Error(
+        `job "${job.queue}" has a schedule, so the worker needs the option scheduleSet: the name of your application, or "" to declare no schedules`,
+      );
+    if (this.hasStarted) throw new Error(`job "${job.queue}" has a schedule, so add its handler before run()`);
+    this.jobs.push(job);
+  }
+
+  /** Declares the set until `stop`. Rejects if the first declaration is rejected for good, and reports all other errors. */
+  async run(client: CorvoClient, report: (error: CorvoError, retryInMs: number) => void): Promise<void> {
+    this.hasStarted = true;
+    if (!this.name) return;
+    const { signal } = this.stopping;
+    const schedules = await Promise.all(
+      this.jobs.flatMap((job) =>
+        job.schedules!.map((one) => scheduleRequest(one.name ?? job.queue, one.cron, job, one.payload, one)),
+      ),
+    );
+    for (let wasAccepted = false; !signal.aborted; ) {
+      try {
+        const { repeatAfterMs } = await client.schedules.declare({ name: this.name, schedules }, { signal });
+        wasAccepted = true;
+        await pause(repeatAfterMs, signal);
+      } catch (thrown) {
+        if (signal.aborted) return;
+        const error = toCorvoError(thrown);
+        if (!wasAccepted && permanentCodes.has(error.code)) throw error;
+        report(error, retryMs);
+        await pause(retryMs, signal);
+      }
+    }
+  }
+
+  stop(): void {
+    this.stopping.abort();
+  }
+}
