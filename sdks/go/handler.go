@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // HandlerFunc processes one delivery. It is what middleware wraps; handlers of programs have typed payloads: see
@@ -15,9 +17,10 @@ type HandlerFunc func(ctx context.Context, delivery *Delivery) error
 
 // handler is how the jobs of a queue are done.
 type handler struct {
-	do      HandlerFunc
-	timeout time.Duration
-	onError func(error) error
+	do        HandlerFunc
+	timeout   time.Duration
+	onError   func(error) error
+	schedules []*corvov1.PutScheduleRequest
 }
 
 // HandlerOption is an option of [Handle].

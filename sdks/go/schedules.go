@@ -66,6 +66,8 @@ type ScheduleInfo struct {
 	Jitter      string
 	Paused      bool
 	Description string
+	// Set is the set that declares the schedule in code. It is empty if the schedule was created by hand.
+	Set string
 	// Runs is the number of added jobs. Skipped slots passed because of the overlap, missed ones without a server.
 	Runs, Skipped, Missed int
 	LastJobID             string
@@ -83,9 +85,18 @@ type ScheduleInfo struct {
 func (s *Schedules) Put(
 	ctx context.Context, name, cron string, payload Payload, schedule Schedule, options ...CallOption,
 ) (replaced bool, err error) {
-	job, err := Add(payload, schedule.Job...).request()
+	request, err := scheduleRequest(name, cron, payload, schedule)
 	if err != nil {
 		return false, err
+	}
+	answer, err := call(ctx, s.c, s.c.rpc.schedules.PutSchedule, request, options...)
+	return answer.GetReplaced(), err
+}
+
+func scheduleRequest(name, cron string, payload Payload, schedule Schedule) (*corvov1.PutScheduleRequest, error) {
+	job, err := Add(payload, schedule.Job...).request()
+	if err != nil {
+		return nil, err
 	}
 	request := &corvov1.PutScheduleRequest{
 		Name: name, Cron: cron, Timezone: schedule.Timezone, Job: job, Paused: schedule.Paused,
@@ -96,8 +107,7 @@ func (s *Schedules) Put(
 	if schedule.Jitter != 0 {
 		request.Jitter = durationText(schedule.Jitter)
 	}
-	answer, err := call(ctx, s.c, s.c.rpc.schedules.PutSchedule, request, options...)
-	return answer.GetReplaced(), err
+	return request, nil
 }
 
 func enumName(prefix, word string) string { return prefix + strings.ToUpper(word) }
@@ -105,7 +115,7 @@ func enumWord(prefix, name string) string { return strings.ToLower(strings.TrimP
 
 func scheduleInfo(s *corvov1.Schedule) ScheduleInfo {
 	return ScheduleInfo{
-		Name: s.Name, ID: s.Id, Cron: s.Cron, Timezone: s.Timezone, Queue: s.GetJob().GetQueue(),
+		Name: s.Name, ID: s.Id, Set: s.Set, Cron: s.Cron, Timezone: s.Timezone, Queue: s.GetJob().GetQueue(),
 		Payload: rawJSON(s.GetJob().GetPayloadJson()), Jitter: s.Jitter, Paused: s.Paused, Description: s.Description,
 		Overlap: Overlap(enumWord("OVERLAP_POLICY_", s.Overlap.String())),
 		CatchUp: CatchUp(enumWord("CATCH_UP_POLICY_", s.CatchUp.String())),

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 const (
@@ -34,6 +36,7 @@ const (
 type Worker struct {
 	client     *Client
 	o          workerOptions
+	schedules  []*corvov1.PutScheduleRequest // of all handlers, fixed once Run has begun
 	middleware []func(HandlerFunc) HandlerFunc
 	health     *health
 
@@ -95,6 +98,7 @@ func (w *Worker) handle(queue string, h *handler) {
 	if len(w.queues) == 100 {
 		panic("corvo: a worker serves at most 100 queues")
 	}
+	w.addSchedules(queue, h, w.hasRun)
 	w.handlers[queue] = h
 	w.queues = append(w.queues, queue)
 	// A long poll in flight does not know the new queue, so the next one must not wait for it. Cancelling it could lose a
@@ -136,6 +140,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	defer endPolls()
 	w.task(func() { w.loop(polls) })
 	w.task(func() { w.heartbeats(over) })
+	w.task(w.declareSchedules)
 
 	select {
 	case <-w.stopping.Done():

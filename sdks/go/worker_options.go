@@ -30,6 +30,7 @@ type workerOptions struct {
 	hostname        string
 	version         string
 	health          string
+	scheduleSet     *string
 	onEvent         func(WorkerEvent)
 	onError         func(error) error
 }
@@ -169,7 +170,7 @@ type WorkerEvent struct {
 	State JobState
 	// Order of EventOrdered: "quiet", "stop", or "" to work again.
 	Order string
-	// During says what EventConnectionLost interrupted: "fetch", "ack" or "heartbeat".
+	// During says what EventConnectionLost interrupted: "fetch", "ack", "heartbeat" or "schedules".
 	During string
 	// RetryIn is the wait before the next try after EventConnectionLost.
 	RetryIn time.Duration

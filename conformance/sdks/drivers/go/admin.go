@@ -79,7 +79,7 @@ var adminVerbs = map[string]clientVerb{
 	"schedules.get": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		s, err := c.Schedules.Get(ctx, a.Name)
 		o := clean(object{
-			"name": s.Name, "cron": s.Cron, "queue": s.Queue, "nextRunAt": s.NextRunAt, "lastJobId": s.LastJobID, "runs": s.Runs,
+			"name": s.Name, "set": s.Set, "cron": s.Cron, "queue": s.Queue, "nextRunAt": s.NextRunAt, "lastJobId": s.LastJobID, "runs": s.Runs,
 		})
 		o["paused"] = s.Paused
 		return o, err

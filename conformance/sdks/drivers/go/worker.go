@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,7 +29,11 @@ type workerArgs struct {
 	Handlers                   []struct {
 		Queue            string
 		HandlerTimeoutMs *float64
-		Echo             bool
+		Schedules        []struct {
+			Name, Cron string
+			Payload    json.RawMessage
+		}
+		Echo bool
 	}
 	Outcome outcome
 	Value   json.RawMessage
@@ -40,6 +45,7 @@ type workerOptions struct {
 	Concurrency, Prefetch                   *float64
 	LeaseSeconds, WaitMs, ShutdownTimeoutMs *float64
 	StuckGraceMs                            *float64
+	ScheduleSet                             *string
 	Order, WorkerID, Hostname, Health       *string
 	Signals                                 *bool
 }
@@ -54,6 +60,9 @@ func (o workerOptions) list() []corvo.WorkerOption {
 	}
 	if o.Health != nil {
 		list = append(list, corvo.WithHealth(*o.Health))
+	}
+	if o.ScheduleSet != nil {
+		list = append(list, corvo.WithScheduleSet(*o.ScheduleSet))
 	}
 	if o.Concurrency != nil {
 		list = append(list, corvo.WithConcurrency(whole("concurrency", *o.Concurrency)))
@@ -281,6 +290,10 @@ func (d *driver) work(a workerArgs) (any, error) {
 	worker := corvo.NewWorker(client, append(a.Options.list(), told)...)
 	for _, handler := range a.Handlers {
 		var options []corvo.HandlerOption
+		for _, one := range handler.Schedules {
+			payload := corvo.To(handler.Queue, value(one.Payload))
+			options = append(options, corvo.WithSchedule(cmp.Or(one.Name, handler.Queue), one.Cron, payload, corvo.Schedule{}))
+		}
 		if handler.HandlerTimeoutMs != nil {
 			options = append(options, corvo.WithHandlerTimeout(ms(*handler.HandlerTimeoutMs)))
 		}

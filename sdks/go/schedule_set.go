@@ -1,0 +1,68 @@
+package corvo
+
+// This file declares the schedules of a worker's handlers as one named set. The worker repeats the declaration for as long
+// as it runs, which is how the server knows which versions of the application are alive during a deploy or a rollback.
+
+import (
+	"fmt"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// declareRetryTime is the wait after a declaration has failed.
+const declareRetryTime = 5 * time.Second
+
+// WithSchedule makes the server add a job at the given times, for as long as this option stays in your code. The arguments
+// are those of [Schedules.Put]. A handler can have several schedules with different names. The worker needs
+// [WithScheduleSet]. WithSchedule panics if the payload or an option is invalid.
+func WithSchedule(name, cron string, payload Payload, schedule Schedule) HandlerOption {
+	request, err := scheduleRequest(name, cron, payload, schedule)
+	if err != nil {
+		panic(fmt.Sprintf("corvo: WithSchedule %q: %v", name, err))
+	}
+	request.Job.DelayMs = 0 // a payload type may have a default delay, but the schedule says when its jobs run
+	return handlerOption(func(h *handler) { h.schedules = append(h.schedules, request) })
+}
+
+// WithScheduleSet sets the name under which the worker declares the schedules of its handlers, usually that of your
+// application. The server deletes the schedules of this set that are no longer declared. The option is required if a
+// handler has [WithSchedule], and "" declares nothing. Run returns an error if the server rejects a schedule or the key.
+func WithScheduleSet(name string) WorkerOption {
+	return workerOption(func(o *workerOptions) { o.scheduleSet = &name })
+}
+
+// addSchedules adds the schedules of a handler to the set. It panics if they could never be declared.
+func (w *Worker) addSchedules(queue string, h *handler, hasRun bool) {
+	switch {
+	case len(h.schedules) == 0:
+	case w.o.scheduleSet == nil:
+		panic(fmt.Sprintf("corvo: queue %q has a schedule, so the worker needs WithScheduleSet: "+
+			`the name of your application, or "" to declare no schedules`, queue))
+	case *w.o.scheduleSet == "":
+	case hasRun:
+		panic(fmt.Sprintf("corvo: queue %q has a schedule, so add its handler before Run", queue))
+	default:
+		w.schedules = append(w.schedules, h.schedules...)
+	}
+}
+
+// declareSchedules declares the set until the worker stops. It stops the worker if the first declaration is rejected for good.
+func (w *Worker) declareSchedules() {
+	if w.o.scheduleSet == nil || *w.o.scheduleSet == "" {
+		return
+	}
+	for wasAccepted := false; w.stopping.Err() == nil; {
+		request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules}
+		response, err := call(w.stopping, w.client, w.client.rpc.schedules.DeclareSchedules, request)
+		if err == nil {
+			wasAccepted = true
+			pause(w.stopping, time.Duration(response.RepeatAfterMs)*time.Millisecond)
+		} else if e := toError(w.stopping, err); !wasAccepted && e.final() {
+			w.abort(e)
+		} else if w.stopping.Err() == nil {
+			w.tell(WorkerEvent{Type: EventConnectionLost, During: "schedules", Err: e, RetryIn: declareRetryTime})
+			pause(w.stopping, declareRetryTime)
+		}
+	}
+}
