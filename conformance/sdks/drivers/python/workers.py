@@ -87,7 +87,11 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        given = keywords({name: value for name, value in words.items() if name not in ("queue", "echo")})
+        given = keywords({name: value for name, value in words.items() if name not in ("queue", "echo", "schedules")})
+        given["schedule"] = [
+            corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
+            for one in words.get("schedules", [])
+        ]
 
         @corvo.job(words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:

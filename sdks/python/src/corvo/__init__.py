@@ -12,6 +12,7 @@ from .admin_calls import ClusterStatus, NodeInfo, Restored, ServerInfo
 from .attempt import AroundJob, Middleware
 from .client import Client, connect
 from .connection import SDK_VERSION as __version__
+from .cron import Cron
 from .delivery import Job, SyncJob
 from .enqueue_calls import Batch, Callback, add
 from .errors import (
@@ -61,6 +62,7 @@ __all__ = [
     "ClusterStatus",
     "Continue",
     "CorvoError",
+    "Cron",
     "Discard",
     "Done",
     "Ending",

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypedDict, TypeVar, Union, Unpack, overload
 
+from .cron import Cron
 from .durations import Duration, queue_name, seconds
 from .outcome import Outcome
 from .payload import MISSING, Codec
@@ -202,6 +203,7 @@ class JobDefinition(Generic[In, Out]):
         self.on_error: OnError | None = None
         self.handler_timeout: float | None = None
         self.process = False
+        self.schedules: Sequence[Cron] = ()
         enqueue_request(queue, MISSING, options)  # so that a wrong option fails here
 
     def __call__(self, *arguments: Any) -> Any:
@@ -236,6 +238,7 @@ def job(
     on_error: OnError | None = None,
     handler_timeout: Duration | None = None,
     process: bool = False,
+    schedule: Cron | Sequence[Cron] = (),
     **options: Unpack[JobOptions],
 ) -> Handles:
     """Defines a kind of job by its handler. Nothing is connected, and nothing is registered.
@@ -250,6 +253,7 @@ def job(
             Default: none.
         process: Run the handler in a process of its own, for code that keeps the interpreter busy. The process is
             killed when the lease is lost, and replaced after 1,000 jobs. `job.state` is None there.
+        schedule: When the job runs by itself. The worker needs a `schedule_set`. Default: never.
         **options: Defaults for each job of this kind. See `JobOptions`.
 
     Raises:
@@ -267,6 +271,7 @@ def job(
         made.handler, made.takes = handler, takes
         made.is_async = inspect.iscoroutinefunction(handler)
         made.on_error, made.process = on_error, process
+        made.schedules = (schedule,) if isinstance(schedule, Cron) else tuple(schedule)
         if handler_timeout is not None:
             made.handler_timeout = seconds("handler_timeout", handler_timeout, 0.001)
         made.__doc__, made.__module__ = handler.__doc__, handler.__module__

@@ -5,19 +5,18 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal, TypeVar, Unpack
+from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import schedule_pb2 as pb
 
 from .connection import Calls
+from .cron import CatchUp, Cron, Overlap
 from .job import JobDefinition, JobOptions
 from .payload import parsed
 from .requests import enqueue_request
 from .views import time_of, view
 
 In = TypeVar("In")
-Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
-CatchUp = Literal["last", "none", "all"]
 Times = list[datetime]
 
 
@@ -28,6 +27,7 @@ class Schedule:
     Attributes:
         next_run_at: None: it is paused, or there is none.
         last_job_id: None: no job yet.
+        set: The set that declares the schedule in code. None if it was created by hand.
         runs, skipped, missed: Slots with a job, without one because of `overlap`, and while no server ran.
     """
 
@@ -51,6 +51,7 @@ class Schedule:
     skipped: int
     missed: int
     buffered_slot_at: datetime | None
+    set: str | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,17 +96,19 @@ class Schedules(Calls):
             InvalidRequestError: `field` is wrong, for example `cron` or `timezone`.
             ValueError, TypeError: An argument is wrong; nothing was sent.
         """
-        request = pb.PutScheduleRequest(
+        timing = Cron(
+            cron,
+            payload,
             name=name,
-            cron=cron,
-            job=enqueue_request(job, payload, options),
             timezone=timezone,
-            overlap=f"OVERLAP_POLICY_{overlap.upper()}",
-            catch_up=f"CATCH_UP_POLICY_{catch_up.upper()}",
+            overlap=overlap,
+            catch_up=catch_up,
             jitter=jitter,
             paused=paused,
             description=description,
         )
+        request = schedule_request(timing, job, options)
+        request.name = name
         return (await self._change("ScheduleService/PutSchedule", request, pb.PutScheduleResponse, request_id)).replaced
 
     async def get(self, name: str) -> Schedule:
@@ -152,6 +155,22 @@ class Schedules(Calls):
         request = pb.NextRunsRequest(cron=cron, timezone=timezone, count=count)
         answer = await self._connection.call("ScheduleService/NextRuns", request, pb.NextRunsResponse)
         return [time_of(at) for at in answer.runs]
+
+
+def schedule_request(cron: Cron, job: JobDefinition[Any, Any] | str, options: JobOptions) -> pb.PutScheduleRequest:
+    """Builds one schedule as the server takes it. Without a name, it is named after the job's queue."""
+    request = enqueue_request(job, cron.payload, options)
+    return pb.PutScheduleRequest(
+        name=cron.name or request.queue,
+        cron=cron.expression,
+        job=request,
+        timezone=cron.timezone,
+        overlap=f"OVERLAP_POLICY_{cron.overlap.upper()}",
+        catch_up=f"CATCH_UP_POLICY_{cron.catch_up.upper()}",
+        jitter=cron.jitter,
+        paused=cron.paused,
+        description=cron.description,
+    )
 
 
 def _schedule(schedule: Any) -> Schedule:

@@ -11,9 +11,10 @@ from .agents import Agents
 from .batches import Batches
 from .budgets import Budgets
 from .client import Client, Result, Transport, connection
+from .cron import CatchUp, Overlap
 from .durations import Duration
 from .job import Enqueued, EnqueueOptions, JobDefinition, JobOptions
-from .schedules import CatchUp, Overlap, Schedules
+from .schedules import Schedules
 from .search import Search
 from .servers import Tls
 from .threads import iterate, run

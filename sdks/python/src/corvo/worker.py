@@ -16,6 +16,7 @@ from .health import Health
 from .heartbeats import Heartbeats
 from .job import JobDefinition, OnError
 from .process import by_queue
+from .schedule_set import ScheduleSet
 from .signals import stopping_signals
 from .threads import post
 from .worker_options import WorkerEvent, log_event, worker_options
@@ -44,6 +45,7 @@ class Worker:
         worker_id: str | None = None,
         hostname: str | None = None,
         health: str | None = None,
+        schedule_set: str | None = None,
         lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
         around_job: AroundJob | None = None,
         on_error: OnError | None = None,
@@ -70,6 +72,9 @@ class Worker:
                 process at once. This works only in the main thread.
             worker_id, hostname: Shown to operators, at most 255 bytes. Default: `host:pid` and the host.
             health: Address for `/livez`, `/readyz` and `/metrics`, for example `:8081`. Default: none.
+            schedule_set: The name under which the worker declares the schedules of its jobs, usually that of your
+                application. The server deletes the schedules of this set that are no longer declared. It is required
+                if a job has a schedule, and `""` declares nothing.
             lifespan: Makes what handlers share, for example a connection pool; they find it in `job.state`.
             around_job: Takes the job and returns a context manager, which the worker enters around each handler on the
                 handler's own thread or process. Use it for thread-local state, such as Django's database connections.
@@ -88,6 +93,9 @@ class Worker:
         )
         self._definitions = by_queue(jobs, around_job)
         self._around_job = around_job
+        self._schedules = ScheduleSet(schedule_set)
+        for job in self._definitions.values():
+            self._schedules.add(job)
         self._on_event = on_event
         self._on_error = on_error
         self._signals = signals
@@ -114,7 +122,9 @@ class Worker:
 
         Call it before `run`, or on the event loop of `run`. Raises like the constructor.
         """
-        self._definitions.update(by_queue([*self._definitions.values(), job], self._around_job))
+        definitions = by_queue([*self._definitions.values(), job], self._around_job)
+        self._schedules.add(job)
+        self._definitions.update(definitions)
         if self._jobs:
             self._jobs.frames.add_queue(job.queue)
         return self
@@ -148,7 +158,10 @@ class Worker:
             raise RuntimeError("a worker runs once: make another one")
         self._loop = asyncio.get_running_loop()
         with stopping_signals(self.stop) if self._signals else nullcontext():
-            async with self._lifespan() if self._lifespan else nullcontext() as state:
+            async with (
+                self._lifespan() if self._lifespan else nullcontext() as state,
+                self._schedules.declared(self._client._connection, self._stopping, self._options.tell),
+            ):
                 error = await self._work(state)
         if error:
             raise error

@@ -1,0 +1,37 @@
+"""The schedule that a job's definition can carry."""
+
+from __future__ import annotations
+
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Literal
+
+from .payload import MISSING
+
+Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
+CatchUp = Literal["last", "none", "all"]
+
+
+@dataclass(frozen=True, slots=True)
+class Cron:
+    """When a job runs by itself: `@corvo.job("reports", schedule=corvo.Cron("0 6 * * MON"))`.
+
+    A worker that has the job and a `schedule_set` declares the schedule. The server deletes it after you have removed
+    it from the code.
+
+    Attributes:
+        expression: Five or six cron fields, `@daily` and the like, or `@every 5m`.
+        payload: The payload of each job. Default: `{}`.
+        name: Identifies the schedule in its namespace. Default: the job's queue.
+        timezone, overlap, catch_up, jitter, paused, description: See `Schedules.put`.
+    """
+
+    expression: str
+    payload: Any = MISSING
+    _: KW_ONLY
+    name: str = ""
+    timezone: str = ""
+    overlap: Overlap = "skip"
+    catch_up: CatchUp = "last"
+    jitter: str = ""
+    paused: bool | None = None
+    description: str = ""
