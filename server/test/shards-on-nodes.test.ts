@@ -115,15 +115,9 @@ describe("any node takes any call", () => {
   /** Runs a check for each node and namespace. `leader` is the URL of the shard's leader if that is another node. */
   async function everywhere(check: (node: TestServer, namespace: string, leader?: string) => Promise<void>) {
     const leaders = await evenLeaders();
-    try {
-      for (const [shard, leader] of leaders.entries())
-        for (const node of nodes)
-          await check(node, namespaces[shard], node === nodes[leader] ? undefined : nodes[leader].url);
-    } catch (cause) {
-      // The cluster may move a leader at any time, and the checks were then told a wrong one.
-      if (`${await evenLeaders()}` === `${leaders}`) throw cause;
-      await everywhere(check);
-    }
+    for (const [shard, leader] of leaders.entries())
+      for (const node of nodes)
+        await check(node, namespaces[shard], node === nodes[leader] ? undefined : nodes[leader].url);
   }
 
   test("over REST and RPC, and names the shard's leader if it has forwarded the call", async () => {
