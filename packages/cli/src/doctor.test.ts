@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { freeSpace } from "./doctor/finding.js";
 import { FakeServer } from "./testing/fake-server.js";
 import { runCli, type Surroundings, shellWords, wellMachine } from "./testing/run-cli.js";
 
@@ -240,4 +241,15 @@ test("text that a tenant has written cannot steer the terminal or add a line", a
   const message = "1 job died in queue a\u001b[2J\u009b2J\nok    forged";
   server.on("POST /api/v1/live", 200, { state: { attention: { items: [{ kind: "dying", message }] } } });
   expect((await corvo("doctor")).out).toContain("1 job died in queue a [2J 2J ok    forged\n");
+});
+
+test.each([
+  [100 * 1024, 2100, "ok"],
+  [100 * 1024, 2000, "warn"],
+  [100 * 1024, 200, "fail"],
+  [500, 200, "ok"],
+  [500, 90, "fail"],
+])("a disk of %i MiB with %i MiB free is reported as %s", (total, free, status) => {
+  const space = { totalBytes: total * 1024 ** 2, freeBytes: free * 1024 ** 2 };
+  expect(freeSpace("disk", "here", space).status).toBe(status);
 });
