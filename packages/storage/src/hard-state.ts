@@ -161,7 +161,7 @@ export class HardStateFile {
   }
 }
 
-/** Reads both slots. Returns undefined if the file does not exist. */
+/** Returns the newest intact slot of the file and what is wrong with each slot, or undefined if there is no file. */
 export async function readSlots(disk: Disk, identity: StorageIdentity): Promise<FoundSlots | undefined> {
   const bytes = await readWholeFile(disk, hardStatePath);
   if (bytes === undefined) return undefined;

@@ -26,7 +26,7 @@ export async function purgeJobs(group: Group, call: Call, { olderThan, validateO
     call.addHeader("corvo-validate-only", "true");
     return purged;
   }
-  // Jobs finish at the time of the log, which can be ahead of this node's clock.
+  // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
   const endedBeforeMs = Math.max(0, Math.floor(Math.max(group.nowMs(), group.replica.engine.logTimeMs) - ageMs) + 1);
   // The command can wait for a shard's leader, and the caller can lose its access meanwhile.
   const mayGoOn = (): boolean => group.guard.isUnchanged(call);

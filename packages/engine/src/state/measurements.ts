@@ -39,9 +39,9 @@ export class QueueTotals {
 }
 
 export class Measurements {
-  /** From pending to the lease. */
+  /** How long jobs were pending before a worker fetched them. */
   waiting = new Durations();
-  /** From the lease to its end, for any reason. */
+  /** How long workers held jobs, whether the attempt succeeded, failed, was released or expired. */
   running = new Durations();
   /** Acks, failures, heartbeats and releases with a stale fence. */
   staleFences = 0;
