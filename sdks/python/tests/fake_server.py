@@ -35,6 +35,7 @@ class Code(Enum):
     NOT_FOUND = 404
     RESOURCE_EXHAUSTED = 429
     UNAVAILABLE = 503
+    DEADLINE_EXCEEDED = 504
 
 
 class FakeServer:

@@ -21,7 +21,7 @@ async def test_a_silent_connection_loses_no_acknowledgement(
     server: RealServer, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The connection dies while a job is in hand. It is noticed, and everything goes on over another one."""
-    monkeypatch.setattr("corvo.wire._SILENCE_S", 1)
+    monkeypatch.setattr("corvo.wire._IDLE_TIMEOUT_S", 1)
     events = Events()
     finish = asyncio.Event()
 
@@ -80,6 +80,32 @@ async def test_a_refusal_does_not_hide_that_an_earlier_try_had_no_answer(last: C
             with pytest.raises(corvo.CorvoError) as raised:
                 await client.enqueue("q", 1)
     assert (raised.value.reason, raised.value.outcome_unknown) == (last.name, unknown)
+
+
+async def test_a_size_limit_at_another_url_does_not_hide_that_an_earlier_try_had_no_answer() -> None:
+    with FakeServer(lambda *_: Code.UNAVAILABLE) as node, FakeServer(lambda *_: HTTPStatus(413)) as proxy:
+        async with corvo.connect([node, proxy]) as client:
+            with pytest.raises(corvo.CorvoError) as raised:
+                await client.enqueue("q", 1)
+    assert (raised.value.reason, raised.value.outcome_unknown) == ("TOO_LARGE", True)
+
+
+async def test_a_timeout_that_the_server_reports_is_no_outage() -> None:
+    with FakeServer(lambda *_: Code.DEADLINE_EXCEEDED) as url:
+        async with corvo.connect(url, tries=1) as client:
+            with pytest.raises(corvo.CallTimeoutError):
+                await client.enqueue("q", 1)
+
+
+async def test_an_iteration_is_reported_although_its_frame_fetches_the_next(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, agent=corvo.Agent(max_iterations=5))
+    async def think(task: None, job: corvo.Job[None]) -> corvo.Outcome:
+        return corvo.Done() if job.last_checkpoint else corvo.Continue(checkpoint=1)
+
+    events = Events()
+    async with corvo.Worker(client, [think], concurrency=1, prefetch=0, on_event=events):
+        await client.call(think, None, timeout=60)
+    assert events.types().count("acked") == 2
 
 
 async def test_the_next_server_takes_over(server: RealServer, queue: str) -> None:

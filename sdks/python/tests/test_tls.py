@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import socket
+import ssl
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -80,3 +83,30 @@ async def test_both_sides_must_be_trusted(url: str, files: Path, names: dict[str
         with pytest.raises(corvo.CorvoError) as refused:
             await client.server_version()
     assert refused.value.reason == "UNAVAILABLE"
+
+
+GEVENT_PRODUCER = """
+from gevent import monkey
+monkey.patch_all()
+import sys, corvo
+tls = corvo.Tls(ca=open(sys.argv[2], "rb").read())
+try:
+    corvo.connect_sync(sys.argv[1], tls=tls, timeout=2).enqueue_many([corvo.add("q", "x" * 250_000)] * 60)
+except corvo.CallTimeoutError:
+    print("timed out")
+"""
+
+
+def test_a_call_under_gevent_times_out_if_the_peer_stops_reading(files: Path) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(files / "server.pem", files / "server.key")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(60)
+        url = f"https://127.0.0.1:{listener.getsockname()[1]}"
+        command = [sys.executable, "-c", GEVENT_PRODUCER, url, files / "server.pem"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as producer:
+            try:
+                with context.wrap_socket(listener.accept()[0], server_side=True):
+                    assert producer.communicate(timeout=30)[0] == b"timed out\n"
+            finally:
+                producer.kill()

@@ -124,6 +124,24 @@ def test_a_host_name_is_resolved_again_for_a_new_connection(
         assert client.server_version()
 
 
+async def test_a_host_name_is_resolved_within_the_timeout_and_without_the_default_executor(
+    server: RealServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    loop, resolve, has_dns = asyncio.get_running_loop(), socket.getaddrinfo, threading.Event()
+
+    def getaddrinfo(*arguments: Any, **options: Any) -> list[Any]:
+        assert options.get("flags") or has_dns.wait(20)
+        return resolve(*arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
+    monkeypatch.setattr(loop, "run_in_executor", lambda *_: pytest.fail("all of its threads may be busy"))
+    async with corvo.connect(server.url.replace("127.0.0.1", "localhost")) as client:
+        with pytest.raises(corvo.CallTimeoutError):
+            await client.with_options(timeout=0.01).server_version()
+        has_dns.set()
+        assert await client.server_version()
+
+
 @pytest.mark.parametrize("blocking", [False, True])
 async def test_closing_the_client_resets_a_waiting_fetch(blocking: bool) -> None:
     """HAProxy would not pass an orderly close on to the server, which would lease a job to nobody."""

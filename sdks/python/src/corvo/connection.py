@@ -92,8 +92,9 @@ class Connection:
         path = f"/corvo.v1.{method}"
         until = time.monotonic() + (self.timeout if timeout is None else timeout)
         attempt = 0
-        was_unknown = False
+        unknown_at: list[str] = []  # the servers of the tries whose outcome is unknown
         while True:
+            url = self.servers.url if self.servers else ""
             try:
                 left = max(0.001, until - time.monotonic())
                 return await self.wire.unary(path, request, response, left, self.metadata())
@@ -101,11 +102,10 @@ class Connection:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
                 if not passing(error) or attempt >= self.tries or time.monotonic() + wait >= until:
-                    # These refusals come before the server looks up the request ID: they say nothing of earlier tries.
-                    early = error.retryable or error.code in ("unauthenticated", "permission_denied")
-                    error.after_unknown = was_unknown and early
+                    error.after_unknown = any(_leaves_in_doubt(error, has_moved=url != other) for other in unknown_at)
                     raise
-                was_unknown = was_unknown or error.outcome_unknown
+                if error.outcome_unknown:
+                    unknown_at.append(url)
             await self.wire.sleep(wait)
 
     async def exchange(self, frame: LifecycleStreamRequest, timeout: float) -> LifecycleStreamResponse:
@@ -147,6 +147,13 @@ class Connection:
             fill(request, validate_only=True)
         elif self.validate_only and "min_index" not in fields and not method.endswith("/GetServerInfo"):
             raise _not_checkable(method)
+
+
+def _leaves_in_doubt(error: CorvoError, *, has_moved: bool) -> bool:
+    """Whether an earlier try may have taken effect, because this error came before the request ID was looked up."""
+    if error.reason == "TOO_LARGE":  # the same proxy would have rejected the earlier try too
+        return has_moved
+    return error.retryable or error.code in ("unauthenticated", "permission_denied")
 
 
 def _not_checkable(method: str) -> CorvoError:

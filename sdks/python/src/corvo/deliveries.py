@@ -104,6 +104,8 @@ class Deliveries:
         self._context = contextvars.copy_context()
         self._held: dict[str, _Delivery] = {}
         self._ready: deque[_Delivery] = deque()
+        self._acknowledging: dict[tuple[str, int], _Delivery] = {}
+        """By job ID and fence, because the frame that acknowledges an agent's iteration can fetch the next one."""
         self._attempts: set[asyncio.Task[None]] = set()
         self._reports: set[asyncio.Task[None]] = set()
         self._changed = asyncio.Event()
@@ -276,13 +278,12 @@ class Deliveries:
             self._report(delivery, discard)
             return
         delivery.finished = True
+        self._acknowledging[item.job_id, item.fence] = delivery
         self.frames.acknowledge(item)
 
     def settled(self, ack: pb.AckBatchItem, outcome: pb.AckOutcome, error: CorvoError | None) -> None:
         """Takes the server's response to an acknowledgement."""
-        delivery = self._held.get(ack.job_id)
-        if delivery is None or delivery.job.fence != ack.fence:  # it was leased again meanwhile
-            return
+        delivery = self._acknowledging.pop((ack.job_id, ack.fence))
         if outcome in _INVALID:
             self._report(delivery, Failed(f"the result was rejected: {error or 'it would exceed a budget'}"))
             return

@@ -15,6 +15,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlsplit
 
@@ -23,7 +24,7 @@ from corvo.v1.worker_pb2 import ErrorDetail
 from .errors import CorvoError, closed_error, error_of, rejection, unavailable
 from .http1 import Body, Http1, Metadata, OnlyHttp2Error
 from .proxies import proxy_for
-from .sockets import DeadlineError, Patience, Socket
+from .sockets import DeadlineError, Socket, WaitPolicy
 
 if TYPE_CHECKING:
     from .http2 import Http2
@@ -63,61 +64,61 @@ class Endpoint:
         self._sockets: set[Socket] = set()
         self._closed: Callable[[], CorvoError] | None = None
 
-    async def unary(self, path: str, request: bytes, metadata: Metadata, patience: Patience) -> tuple[bytes, str]:
+    async def unary(self, path: str, request: bytes, metadata: Metadata, policy: WaitPolicy) -> tuple[bytes, str]:
         """Returns the response, and the URL of the leader if the server has forwarded the call to it."""
-        connection, headers = await self._request(path, _UNARY, request, metadata, patience)
+        connection, headers = await self._request(path, _UNARY, request, metadata, policy)
         try:
-            return await _read_all(connection, patience), headers.get("corvo-leader", "")
+            return await _read_all(connection, policy), headers.get("corvo-leader", "")
         except (OSError, DeadlineError) as error:
-            raise self._broken(error, connection.socket) from None
+            raise self._connection_error(error, connection.socket) from None
         finally:
             self._release(connection)
 
     async def stream(
-        self, path: str, body: Body, metadata: Metadata, patience: Patience
+        self, path: str, body: Body, metadata: Metadata, policy: WaitPolicy
     ) -> AsyncGenerator[bytes, None]:
         """Sends messages that are wrapped by `envelope`, and then yields the messages of the response."""
         if not isinstance(body, bytes) and self._may_use_http2:
-            await self.unary(SERVER_INFO, b"", metadata, patience)  # finds the HTTP version: the body can go only once
-        connection, _ = await self._request(path, _STREAM, body, metadata, patience)
+            await self.unary(SERVER_INFO, b"", metadata, policy)  # finds the HTTP version: the body can go only once
+        connection, _ = await self._request(path, _STREAM, body, metadata, policy)
         buffer = bytearray()
         try:
-            while part := await connection.read(patience):
+            while part := await connection.read(policy):
                 buffer += part
                 while len(buffer) >= 5 and len(buffer) >= (end := 5 + int.from_bytes(buffer[1:5])):
                     flags, message = buffer[0], bytes(buffer[5:end])
                     del buffer[:end]
                     if not flags & _END_OF_STREAM:
                         yield message
-                    elif (said := _json(message).get("error")) is not None:
-                        raise self._connect_error(said)
+                    elif (fields := _json(message).get("error")) is not None:
+                        raise self._connect_error(fields)
                     else:
                         return
             raise ConnectionError("the stream was cut off")
         except (OSError, DeadlineError) as error:
-            raise self._broken(error, connection.socket) from None
+            raise self._connection_error(error, connection.socket) from None
         finally:
             self._release(connection)
 
     async def _request(
-        self, path: str, content_type: str, body: Body, metadata: Metadata, patience: Patience
+        self, path: str, content_type: str, body: Body, metadata: Metadata, policy: WaitPolicy
     ) -> tuple[Http1 | Http2, dict[str, str]]:
         """Returns the connection, from which the body of a successful response can be read, and the headers."""
-        connection = self._take_idle() or await self._connect(patience)
+        connection = self._take_idle() or await self._connect(policy)
         sent = (("content-type", content_type), *self._headers, *metadata)
         try:
-            status, headers = await connection.request(self._prefix + path, sent, body, patience)
+            status, headers = await connection.request(self._prefix + path, sent, body, policy)
             if status == 200 and headers.get("content-type", "").startswith(content_type):
                 return connection, headers
-            raise self._http_error(status, await _read_all(connection, patience))
+            raise self._http_error(status, await _read_all(connection, policy))
         except BaseException as error:
             self._release(connection)
             if not isinstance(error, (OSError, DeadlineError)):
                 raise
             if not (isinstance(error, OnlyHttp2Error) and self._may_use_http2 and isinstance(body, bytes)):
-                raise self._broken(error, connection.socket) from None
+                raise self._connection_error(error, connection.socket) from None
         self._uses_http2 = True
-        return await self._request(path, content_type, body, metadata, patience)
+        return await self._request(path, content_type, body, metadata, policy)
 
     # The pool.
 
@@ -141,9 +142,9 @@ class Endpoint:
         if self._closed:
             self.close_idle()
 
-    def _discard(self, one: Socket, *, reset: bool = False) -> None:
-        self._sockets.discard(one)
-        one.close(reset=reset)
+    def _discard(self, sock: Socket, *, reset: bool = False) -> None:
+        self._sockets.discard(sock)
+        sock.close(reset=reset)
 
     def close_idle(self) -> None:
         """Closes the connections that are not in use, so that the next call opens a new one."""
@@ -155,57 +156,61 @@ class Endpoint:
         """Makes running and later calls fail with an error."""
         self._closed = error
         self.close_idle()
-        for one in self._sockets.copy():
-            one.abort(error())
+        for sock in self._sockets.copy():
+            sock.abort(error())
 
     def close_inherited(self) -> None:
-        """In a forked process, lets go of the parent's connections."""
-        for one in self._sockets:
-            one.close_inherited()
+        """In a forked process, closes its copies of the parent's connections."""
+        for sock in self._sockets:
+            sock.close_inherited()
 
-    async def _connect(self, patience: Patience) -> Http1 | Http2:
+    async def _connect(self, policy: WaitPolicy) -> Http1 | Http2:
         host, port = (self._proxy.host, self._proxy.port) if self._proxy else (self._host, self._port)
         tls = self._tls() if self._tls else None
         try:
-            addresses = await _resolve(host, port, patience)
+            addresses = await _resolve(host, port, policy)
+        except DeadlineError as error:
+            raise self._connection_error(error, None) from None
         except OSError as error:
             raise unavailable(f"no response from {self.url}: cannot resolve {host}: {error}") from None
-        for left, (family, *_, address) in zip(reversed(range(len(addresses))), addresses, strict=True):
-            one = None
+        for remaining, (family, *_, address) in zip(reversed(range(len(addresses))), addresses, strict=True):
+            sock = None
             try:
-                one = Socket(family)
-                self._sockets.add(one)
+                sock = Socket(family)
+                self._sockets.add(sock)
                 if self._closed:
                     raise self._closed()
-                await one.connect(address, replace(patience, silence=_CONNECT_S))
-                return await self._start(one, tls, replace(patience, silence=_HANDSHAKE_S))
+                await sock.connect(address, replace(policy, idle_timeout=_CONNECT_S))
+                return await self._start(sock, tls, replace(policy, idle_timeout=_HANDSHAKE_S))
             except BaseException as error:
-                if one:
-                    self._discard(one)
+                if sock:
+                    self._discard(sock)
                 if not isinstance(error, (OSError, DeadlineError)):
                     raise
-                if not left or isinstance(error, (DeadlineError, ssl.SSLError)) or (one and one.aborted):
-                    raise self._broken(error, one) from None
+                if not remaining or isinstance(error, (DeadlineError, ssl.SSLError)) or (sock and sock.aborted):
+                    raise self._connection_error(error, sock) from None
         raise unavailable(f"no response from {self.url}: {host} has no address")
 
-    async def _start(self, one: Socket, tls: ssl.SSLContext | None, patience: Patience) -> Http1 | Http2:
+    async def _start(self, sock: Socket, tls: ssl.SSLContext | None, policy: WaitPolicy) -> Http1 | Http2:
         if tls and self._proxy:
-            await Http1(one, f"{self._bracketed}:{self._port}").tunnel(self._proxy.headers, patience)
+            await Http1(sock, f"{self._bracketed}:{self._port}").tunnel(self._proxy.headers, policy)
         if tls:
-            await one.start_tls(tls, self._host, patience)
+            await sock.start_tls(tls, self._host, policy)
         if self._uses_http2:
             from .http2 import Http2  # noqa: PLC0415 - few programs need it
 
-            return Http2(one, self._authority)
-        return Http1(one, self._authority)
+            return Http2(sock, self._authority)
+        return Http1(sock, self._authority)
 
     # Errors.
 
-    def _broken(self, error: Exception, one: Socket | None) -> CorvoError:
-        """The error for a call without a response."""
-        if one and one.aborted:
-            return one.aborted
-        self.close_idle()  # they have probably met the same fate
+    def _connection_error(self, error: Exception, sock: Socket | None) -> CorvoError:
+        """Returns the error for a call without a response."""
+        if isinstance(error, CorvoError):  # the server has reported a timeout, and `TimeoutError` is an `OSError`
+            return error
+        if sock and sock.aborted:
+            return sock.aborted
+        self.close_idle()  # the other connections are probably broken too
         if isinstance(error, DeadlineError):
             message = f"no response from {self.url} within the timeout"
             return error_of(message, reason="TIMEOUT", code="deadline_exceeded")
@@ -218,9 +223,9 @@ class Endpoint:
         return unavailable(f"no response from {self.url}: {error}")
 
     def _http_error(self, status: int, body: bytes) -> CorvoError:
-        said = _json(body)
-        if said.get("details") or (status != 413 and said.get("code") in _CODES):
-            return self._connect_error(said)
+        fields = _json(body)
+        if fields.get("details") or (status != 413 and fields.get("code") in _TRUSTED_CODES):
+            return self._connect_error(fields)
         if status == 413:
             remedy = "Send less at once, or raise the proxy's limit (`client_max_body_size` in nginx)."
             message = f"the request is too large for a proxy at {self.url} (HTTP status 413). {remedy}"
@@ -230,18 +235,18 @@ class Endpoint:
             return error_of(message, reason=code.upper(), code=code)
         return unavailable(message)  # even a 404, which a proxy may send while its routes change
 
-    def _connect_error(self, said: dict[str, Any]) -> CorvoError:
-        code, message = str(said.get("code", "unknown")), str(said.get("message") or "the call failed")
+    def _connect_error(self, fields: dict[str, Any]) -> CorvoError:
+        code, message = str(fields.get("code", "unknown")), str(fields.get("message") or "the call failed")
         with suppress(Exception):  # the details of another program may have any form
-            for detail in said["details"]:
+            for detail in fields["details"]:
                 if detail["type"] == ErrorDetail.DESCRIPTOR.full_name:
                     return rejection(code, message, ErrorDetail.FromString(base64.b64decode(detail["value"] + "==")))
-        if code not in _CODES:
+        if code not in _TRUSTED_CODES:
             return unavailable(f"no response from {self.url}: {message}")
         return error_of(message, reason="TIMEOUT" if code == "deadline_exceeded" else code.upper(), code=code)
 
 
-_CODES = (
+_TRUSTED_CODES = (
     "invalid_argument",
     "not_found",
     "failed_precondition",
@@ -250,7 +255,7 @@ _CODES = (
     "unimplemented",
     "deadline_exceeded",
 )
-"""The codes that are taken at face value in an error without Corvo's `ErrorDetail`. Others count as an outage."""
+"""In an error without Corvo's `ErrorDetail`, which may come from a proxy, any other code counts as an outage."""
 
 
 def envelope(message: bytes) -> bytes:
@@ -258,16 +263,16 @@ def envelope(message: bytes) -> bytes:
     return b"\0" + len(message).to_bytes(4) + message
 
 
-async def _resolve(host: str, port: int, patience: Patience) -> list[Any]:
+async def _resolve(host: str, port: int, policy: WaitPolicy) -> list[Any]:
     try:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     except socket.gaierror:
-        return await patience.waiter.call(socket.getaddrinfo, host, port, 0, socket.SOCK_STREAM)
+        return await policy.waiter.call(partial(socket.getaddrinfo, host, port, 0, socket.SOCK_STREAM), policy.deadline)
 
 
-async def _read_all(connection: Http1 | Http2, patience: Patience) -> bytes:
+async def _read_all(connection: Http1 | Http2, policy: WaitPolicy) -> bytes:
     parts = []
-    while part := await connection.read(patience):
+    while part := await connection.read(policy):
         parts.append(part)
     return b"".join(parts)
 

@@ -1,7 +1,8 @@
 """Merges concurrent calls of `enqueue` on one event loop into frames, so that they share a request and a disk sync.
 
-There is no timer. A job goes alone if nothing else is on its way, and otherwise with all the jobs that have gathered
-when a request becomes free. Each caller still gets its own result, error and timeout, and can be cancelled alone.
+There is no timer. If no enqueue is in flight, a job gets a request of its own. Otherwise it waits for the next free
+request, together with the jobs that arrive meanwhile. Each caller still gets its own result, error and timeout, and can
+be cancelled alone.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from .requests import new_request_id
 _FRAME_BYTES_MAX = 64 * 1024
 _FRAME_JOBS_MAX = 200
 _FRAMES_MAX = 2
-"""With two frames on their way, the client prepares one while the server syncs the other."""
+"""With two frames in flight, the client prepares one while the server syncs the other."""
 _STATUS = {
     pb.ENQUEUE_OUTCOME_SCHEDULED: "scheduled",
     pb.ENQUEUE_OUTCOME_DUPLICATE: "duplicate",
@@ -55,7 +56,7 @@ _Outcome = Enqueued | _Rejected | Exception
 @dataclass(slots=True)
 class _Caller:
     job: bytes
-    until: float
+    deadline: float
     outcome: asyncio.Future[_Outcome]
 
     def settle(self, outcome: _Outcome) -> None:
@@ -74,17 +75,17 @@ class EnqueueMerger:
         self._waiting: deque[_Caller] = deque()
         self._senders: set[asyncio.Task[None]] = set()
         self._is_sender_starting = False
-        self._is_one_alone = False
+        self._is_single_call_running = False
 
     async def enqueue(self, request: pb.EnqueueRequest) -> Enqueued:
         """Has the same effect as `enqueue_alone`."""
         connection = self._connection
-        if not self._is_one_alone and not self._senders:
-            self._is_one_alone = True
+        if not self._is_single_call_running and not self._senders:
+            self._is_single_call_running = True
             try:
                 return await enqueue_alone(connection, request)
             finally:
-                self._is_one_alone = False
+                self._is_single_call_running = False
         job = request.SerializeToString()
         if request.request_id or request.idempotency_key or len(job) > _FRAME_BYTES_MAX:
             return await enqueue_alone(connection, request)
@@ -99,18 +100,18 @@ class EnqueueMerger:
             timer.cancel()
         if isinstance(outcome, Exception):
             raise outcome
-        return await self._retry(request, outcome.error, caller.until) if isinstance(outcome, _Rejected) else outcome
+        return await self._retry(request, outcome.error, caller.deadline) if isinstance(outcome, _Rejected) else outcome
 
-    async def _retry(self, request: pb.EnqueueRequest, error: CorvoError | None, until: float) -> Enqueued:
+    async def _retry(self, request: pb.EnqueueRequest, error: CorvoError | None, deadline: float) -> Enqueued:
         """Sends the job alone, so that a full queue, for example, does not hold up the jobs of other queues."""
         connection = self._connection
         if error:
             wait = connection.backoff.wait(0, error.retry_after)
-            if not passing(error) or connection.tries == 1 or time.monotonic() + wait >= until:
+            if not passing(error) or connection.tries == 1 or time.monotonic() + wait >= deadline:
                 raise error
             await asyncio.sleep(wait)
             connection = replace(connection, tries=connection.tries - 1)
-        return await enqueue_alone(connection, request, until - time.monotonic())
+        return await enqueue_alone(connection, request, deadline - time.monotonic())
 
     def _start_sender(self) -> None:
         if self._waiting and not self._is_sender_starting and len(self._senders) < _FRAMES_MAX:
@@ -140,7 +141,7 @@ class EnqueueMerger:
         self._start_sender()
         if not callers:
             return
-        timeout = callers[-1].until - time.monotonic()
+        timeout = callers[-1].deadline - time.monotonic()
         try:
             answer = await self._connection.exchange(frame, timeout)
             job_ids, errors = list(answer.enqueued_job_ids)[::-1], list(answer.enqueue_errors)[::-1]
@@ -149,6 +150,6 @@ class EnqueueMerger:
                 caller.settle(_Rejected(frame_error(errors.pop())) if is_refused else enqueued(job_ids.pop(), outcome))
         except Exception as error:  # noqa: BLE001 - each caller raises it
             # For example, a proxy may reject the frame as too large although it accepts each of the jobs.
-            is_split = isinstance(error, CorvoError) and not (error.retryable or error.outcome_unknown)
+            send_alone = isinstance(error, CorvoError) and not (error.retryable or error.outcome_unknown)
             for caller in callers:
-                caller.settle(_Rejected(None) if is_split else copy.copy(error))
+                caller.settle(_Rejected(None) if send_alone else copy.copy(error))

@@ -65,7 +65,7 @@ class Jobs(Protocol):
 
 @dataclass(slots=True, eq=False)
 class _Exchange:
-    """A frame that is on its way, and the responses to its acknowledgements."""
+    """A frame that is in flight, and the responses to its acknowledgements."""
 
     frame: pb.LifecycleStreamRequest
     wire: Cancellable
@@ -73,7 +73,7 @@ class _Exchange:
 
 
 class FrameLoop:
-    """Keeps at most one fetch and one frame with acknowledgements on their way. Usually they are the same frame.
+    """Keeps at most one fetch and one frame with acknowledgements in flight. Usually they are the same frame.
 
     It fetches only when no acknowledgement is left waiting, which bounds the results that a worker holds in memory.
     """

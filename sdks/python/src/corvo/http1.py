@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from functools import lru_cache
 
-from .sockets import Patience, Socket
+from .sockets import Socket, WaitPolicy
 
 Metadata = tuple[tuple[str, str], ...]
 Body = bytes | AsyncIterator[bytes]
@@ -48,54 +48,54 @@ class Http1:
         self._left: int | None = None
         """The unread bytes of the body, or of its current chunk. None: the body ends with the connection."""
 
-    async def request(self, path: str, headers: Metadata, body: Body, patience: Patience) -> tuple[int, dict[str, str]]:
+    async def request(self, path: str, headers: Metadata, body: Body, policy: WaitPolicy) -> tuple[int, dict[str, str]]:
         """Sends a request, and returns the status and the headers of the response, with names in lower case."""
         self.reusable, self._keep_alive = False, True
         head = f"POST {path} HTTP/1.1\r\nhost: {self._authority}\r\n{header_lines(headers)}"
         if isinstance(body, bytes):
-            await self._send(f"{head}content-length: {len(body)}\r\n\r\n".encode() + body, patience)
+            await self._send(f"{head}content-length: {len(body)}\r\n\r\n".encode() + body, policy)
         else:
-            await self._send(f"{head}transfer-encoding: chunked\r\n\r\n".encode(), patience)
+            await self._send(f"{head}transfer-encoding: chunked\r\n\r\n".encode(), policy)
             async for part in body:
-                await self._send(b"%x\r\n%b\r\n" % (len(part), part), patience)
+                await self._send(b"%x\r\n%b\r\n" % (len(part), part), policy)
                 if not self._keep_alive:
                     break
             else:
-                await self._send(b"0\r\n\r\n", patience)
-        return await self._response(patience)
+                await self._send(b"0\r\n\r\n", policy)
+        return await self._response(policy)
 
-    async def tunnel(self, headers: Metadata, patience: Patience) -> None:
+    async def tunnel(self, headers: Metadata, policy: WaitPolicy) -> None:
         """Asks a forward proxy to connect this socket with the server."""
         head = f"CONNECT {self._authority} HTTP/1.1\r\nhost: {self._authority}\r\n{header_lines(headers)}\r\n"
-        await self.socket.send(head.encode(), patience)
-        status, _ = await self._response(patience)
+        await self.socket.send(head.encode(), policy)
+        status, _ = await self._response(policy)
         if status != 200:
             raise ConnectionError(f"the proxy rejected the tunnel with HTTP status {status}")
 
-    async def _send(self, data: bytes, patience: Patience) -> None:
+    async def _send(self, data: bytes, policy: WaitPolicy) -> None:
         try:
-            await self.socket.send(data, patience)
+            await self.socket.send(data, policy)
         except OSError:
             # A peer that rejects a large request may respond and close the connection before it has read everything.
             self._keep_alive = False
             if not self.socket.poll(False, 0):
                 raise
 
-    async def _response(self, patience: Patience) -> tuple[int, dict[str, str]]:
+    async def _response(self, policy: WaitPolicy) -> tuple[int, dict[str, str]]:
         while len(self._buffer) < 5:
-            await self._fill(patience)
+            await self._fill(policy)
         if not self._buffer.startswith(b"HTTP/"):
             if self._buffer[3:4] == _HTTP2_SETTINGS:
                 raise OnlyHttp2Error("it accepts only HTTP/2")
             raise ConnectionError("the response is not HTTP; check whether the URL needs https")
-        first, *lines = (await self._until(b"\r\n\r\n", patience)).decode("latin-1").split("\r\n")
+        first, *lines = (await self._until(b"\r\n\r\n", policy)).decode("latin-1").split("\r\n")
         headers = {}
         for line in lines:
             name, _, value = line.partition(":")
             headers[name.lower()] = value.strip()
         status = _number(first[9:12], 10)
         if status < 200:
-            return await self._response(patience)
+            return await self._response(policy)
         self._chunked = "chunked" in headers.get("transfer-encoding", "").lower()
         length = headers.get("content-length")
         self._left = 0 if self._chunked else None if length is None else _number(length, 10)
@@ -103,36 +103,36 @@ class Http1:
             self._keep_alive = False
         return status, headers
 
-    async def read(self, patience: Patience) -> bytes:
+    async def read(self, policy: WaitPolicy) -> bytes:
         """Returns the next part of the response's body, or nothing at its end."""
         if self._left is None:
-            part, self._buffer = self._buffer or await self.socket.receive(patience), b""
+            part, self._buffer = self._buffer or await self.socket.receive(policy), b""
             return part
         if self._chunked and not self._left:
             # The line break that ends the previous chunk appears as an empty line.
-            line = await self._until(b"\r\n", patience) or await self._until(b"\r\n", patience)
+            line = await self._until(b"\r\n", policy) or await self._until(b"\r\n", policy)
             self._left = _number(line.partition(b";")[0], 16)
-            while not self._left and await self._until(b"\r\n", patience):
+            while not self._left and await self._until(b"\r\n", policy):
                 pass  # trailers
         if not self._left:
             self.reusable = self._keep_alive and not self._buffer
             return b""
         if not self._buffer:
-            await self._fill(patience)
+            await self._fill(policy)
         part, self._buffer = self._buffer[: self._left], self._buffer[self._left :]
         self._left -= len(part)
         return part
 
-    async def _until(self, end: bytes, patience: Patience) -> bytes:
+    async def _until(self, end: bytes, policy: WaitPolicy) -> bytes:
         while end not in self._buffer:
             if len(self._buffer) > _HEAD_BYTES_MAX:
                 raise ConnectionError("the headers of the response are too long")
-            await self._fill(patience)
+            await self._fill(policy)
         found, _, self._buffer = self._buffer.partition(end)
         return found
 
-    async def _fill(self, patience: Patience) -> None:
-        data = await self.socket.receive(patience)
+    async def _fill(self, policy: WaitPolicy) -> None:
+        data = await self.socket.receive(policy)
         if not data:
             raise ConnectionError("the connection was closed before the response was complete")
         self._buffer += data

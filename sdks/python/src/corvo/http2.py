@@ -14,7 +14,7 @@ from h2.connection import H2Connection
 from h2.exceptions import H2Error
 
 from .http1 import Body, Metadata
-from .sockets import Patience, Socket
+from .sockets import Socket, WaitPolicy
 
 _WINDOW_BYTES = 16 * 1024 * 1024
 _REQUESTS_MAX = 500
@@ -36,7 +36,7 @@ class Http2:
         self._parts: deque[bytes] = deque()
         self._ended = False
 
-    async def request(self, path: str, headers: Metadata, body: Body, patience: Patience) -> tuple[int, dict[str, str]]:
+    async def request(self, path: str, headers: Metadata, body: Body, policy: WaitPolicy) -> tuple[int, dict[str, str]]:
         self.reusable, self._ended, self._headers = False, False, {}
         self._stream = self._h2.get_next_available_stream_id()
         head = [(":method", "POST"), (":scheme", "http"), (":authority", self._authority), (":path", path), *headers]
@@ -46,10 +46,10 @@ class Http2:
             self._h2.send_headers(self._stream, head)
             self._h2.increment_flow_control_window(_WINDOW_BYTES, self._stream)
             if isinstance(body, bytes):
-                await self._send(body, patience)
+                await self._send(body, policy)
             else:
                 async for part in body:
-                    await self._send(part, patience)
+                    await self._send(part, policy)
                     if self._ended:
                         break
             if not self._ended:
@@ -57,18 +57,18 @@ class Http2:
         except H2Error as error:
             raise ConnectionError(f"HTTP/2: {error}") from None
         while not self._headers:
-            await self._exchange(patience)
+            await self._exchange(policy)
         return int(self._headers[":status"]), self._headers
 
-    async def read(self, patience: Patience) -> bytes:
+    async def read(self, policy: WaitPolicy) -> bytes:
         while not self._parts and not self._ended:
-            await self._exchange(patience)
+            await self._exchange(policy)
         if self._parts:
             return self._parts.popleft()
         self.reusable = self._h2.open_outbound_streams == 0 and self._stream < 2 * _REQUESTS_MAX
         return b""
 
-    async def _send(self, data: bytes, patience: Patience) -> None:
+    async def _send(self, data: bytes, policy: WaitPolicy) -> None:
         """Stops early if the peer has already responded."""
         at = 0
         while at < len(data) and not self._ended:
@@ -77,12 +77,12 @@ class Http2:
                 self._h2.send_data(self._stream, data[at : at + room])
                 at += room
             else:
-                await self._exchange(patience)
+                await self._exchange(policy)
 
-    async def _exchange(self, patience: Patience) -> None:
+    async def _exchange(self, policy: WaitPolicy) -> None:
         """Sends the frames that are ready, and handles the next ones that arrive."""
-        await self.socket.send(self._h2.data_to_send(), patience)
-        data = await self.socket.receive(patience)
+        await self.socket.send(self._h2.data_to_send(), policy)
+        data = await self.socket.receive(policy)
         if not data:
             raise ConnectionError("the connection was closed before the response was complete")
         try:

@@ -13,7 +13,7 @@ from corvo.v1.worker_pb2 import GetServerInfoResponse
 
 from .endpoint import SERVER_INFO, Endpoint
 from .http1 import Metadata
-from .sockets import Patience, Waiter
+from .sockets import Waiter, WaitPolicy
 from .threads import run
 
 _PROBE_S = 2.0
@@ -26,14 +26,14 @@ def probe_leader(leader: Endpoint, current: Endpoint, credential: Metadata) -> b
     The credential is sent to `leader` only after it has named the same cluster. It must then see the same caller, which
     is not the case if a proxy in front of `current` adds the credential or the namespace.
     """
-    patience = Patience(Waiter(), time.monotonic() + _PROBE_S)
+    policy = WaitPolicy(Waiter(), time.monotonic() + _PROBE_S)
 
     def cluster_id(endpoint: Endpoint, metadata: Metadata) -> str:
-        response, _ = run(endpoint.unary(SERVER_INFO, b"", metadata, patience))
+        response, _ = run(endpoint.unary(SERVER_INFO, b"", metadata, policy))
         return GetServerInfoResponse.FromString(response).cluster_id
 
     def caller(endpoint: Endpoint) -> tuple[str, str, str]:
-        response, _ = run(endpoint.unary("/corvo.v1.AuthService/WhoAmI", b"", credential, patience))
+        response, _ = run(endpoint.unary("/corvo.v1.AuthService/WhoAmI", b"", credential, policy))
         who = WhoAmIResponse.FromString(response)
         return who.principal, who.role, who.namespace
 

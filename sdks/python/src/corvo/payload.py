@@ -48,8 +48,9 @@ class _Unsupported(Exception):
 def json_text(value: object, what: str) -> str:
     """JSON of a value. Raises `TypeError` or `ValueError`, with `what`, if it has none."""
     try:
-        text = json.dumps(value, default=_fields, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-        text.encode()
+        text = _ENCODER.encode(value)
+        if not text.isascii():
+            text.encode()  # raises for half of a surrogate pair
     except (TypeError, ValueError) as error:
         kind = ValueError if isinstance(error, ValueError) else TypeError
         raise kind(f"{what}: {error}") from None
@@ -135,6 +136,9 @@ def _fields(value: object) -> dict[str, Any]:
             _reject_secrets(value, type(value).__name__)
         return fields
     raise TypeError(f"a {type(value).__name__} has no JSON")
+
+
+_ENCODER = json.JSONEncoder(default=_fields, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 
 
 def _parts(value: Any) -> Mapping[Any, Any] | None:

@@ -9,7 +9,7 @@ from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import schedule_pb2 as pb
 
-from .connection import Calls
+from .connection import Calls, fill
 from .cron import CatchUp, Cron, Overlap
 from .job import JobDefinition, JobOptions
 from .payload import parsed
@@ -108,7 +108,7 @@ class Schedules(Calls):
             description=description,
         )
         request = schedule_request(timing, job, options)
-        request.name = name
+        fill(request, name=name)  # an empty name must be rejected, and not be replaced by the queue's
         return (await self._change("ScheduleService/PutSchedule", request, pb.PutScheduleResponse, request_id)).replaced
 
     async def get(self, name: str) -> Schedule:

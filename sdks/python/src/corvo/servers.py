@@ -21,9 +21,9 @@ from .http1 import Metadata
 from .leader_probe import probe_leader
 from .silence import SilenceWatch
 
-_LEAVE = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
-"""No answer came, or the server ends, or it has not found a leader for a while."""
-_LOST_S = 10.0
+_FAILOVER_REASONS = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
+"""After an error with one of these reasons, the client moves to the next server."""
+_AVOID_S = 10.0
 """A server that has failed a call or a probe is not followed as the leader for this long."""
 
 
@@ -109,8 +109,9 @@ class Servers:
         self._urls = urls
         self._follows_leader = follow_leader
         self._open = partial(Endpoint, tls=cache(tls.context), http1_only=http1_only)
-        self._current = urls[0]
-        self._lost = ("", 0.0)
+        self.url = urls[0]
+        """The server that gets the next call."""
+        self._avoided = ("", 0.0)
         self._closed = False
         self._pid = os.getpid()
         self._probing = threading.Lock()
@@ -124,7 +125,7 @@ class Servers:
     def current(self) -> Endpoint:
         """Returns the server that takes calls now. Raises `CorvoError` if the client is closed."""
         self._forget_after_fork()
-        url = self._current
+        url = self.url
         endpoint = self._endpoints.get(url) or self._endpoints.setdefault(url, self._open(url))
         if self._closed:
             raise closed_error()
@@ -133,9 +134,13 @@ class Servers:
     def _forget_after_fork(self) -> None:
         """A forked process has none of its parent's threads, and must not use its connections."""
         if self._pid != os.getpid():
+            # uWSGI forks without running Python's hooks, so other threads may be running. They must not find an
+            # inherited connection after they have seen the new process ID.
+            inherited = list(self._endpoints.values())
+            self._endpoints.clear()
             self._pid, self._watches, self._probing = os.getpid(), {}, threading.Lock()
-            while self._endpoints:
-                self._endpoints.popitem()[1].close_inherited()
+            for endpoint in inherited:
+                endpoint.close_inherited()
 
     def watch(self, url: str) -> SilenceWatch | None:
         """Returns the watch for the calls to a server, or None if there is no other server to go to."""
@@ -146,21 +151,21 @@ class Servers:
 
     def _leave_silent(self, url: str, other: str) -> None:
         """Moves to a server that serves, and ends the calls that wait for the silent one."""
-        self._lost = (url, time.monotonic() + _LOST_S)
-        if url == self._current:
-            self._current = other
+        self._avoided = (url, time.monotonic() + _AVOID_S)
+        if url == self.url:
+            self.url = other
         if endpoint := self._endpoints.pop(url, None):
             endpoint.close(partial(unavailable, f"{url} does not serve calls, but another node does"))
 
     def failed(self, endpoint: Endpoint, error: CorvoError) -> None:
-        """A call to a server failed. Other calls may have noticed it before."""
+        """Moves to the next server if the error calls for it, unless another call has already done so."""
         url = endpoint.url
-        if url != self._current or error.reason not in _LEAVE:
+        if url != self.url or error.reason not in _FAILOVER_REASONS:
             return
         endpoint.close_idle()  # a load balancer may send a new connection to another node
-        self._lost = (url, time.monotonic() + _LOST_S)
+        self._avoided = (url, time.monotonic() + _AVOID_S)
         at = self._urls.index(url) if url in self._urls else -1
-        self._current = self._urls[(at + 1) % len(self._urls)]
+        self.url = self._urls[(at + 1) % len(self._urls)]
 
     def follow(self, endpoint: Endpoint, leader: str, credential: Metadata) -> None:
         """Moves to the leader to which `endpoint` has forwarded a call, after a probe in the background.
@@ -182,18 +187,18 @@ class Servers:
         with suppress(Exception), closing(self._open(leader)) as candidate:
             is_usable = probe_leader(candidate, current, credential)
         if not is_usable:
-            self._lost = (leader, time.monotonic() + _LOST_S)
-        elif current.url == self._current:
-            self._current = leader
+            self._avoided = (leader, time.monotonic() + _AVOID_S)
+        elif current.url == self.url:
+            self.url = leader
             current.close_idle()
         self._probing.release()
 
     def _may_follow(self, url: str, leader: str) -> bool:
         """Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS."""
-        if not self._follows_leader or url != self._current or leader == url or (_is_tls(url) and not _is_tls(leader)):
+        if not self._follows_leader or url != self.url or leader == url or (_is_tls(url) and not _is_tls(leader)):
             return False
-        is_lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
-        return not is_lost and _is_address(leader)
+        is_avoided = leader == self._avoided[0] and time.monotonic() < self._avoided[1]
+        return not is_avoided and _is_address(leader)
 
     def close(self) -> None:
         """Ends all calls, and refuses later ones."""

@@ -16,7 +16,7 @@ from contextlib import ExitStack, closing, suppress
 from .endpoint import SERVER_INFO, Endpoint
 from .errors import CorvoError
 from .http1 import Metadata
-from .sockets import Patience, Waiter
+from .sockets import Waiter, WaitPolicy
 from .threads import run
 
 _SUSPECT_S = 0.5
@@ -123,7 +123,7 @@ class SilenceWatch:
     def _ask(self, endpoint: Endpoint, served: Future[bool]) -> None:
         """A node needs the leader for this read."""
         try:
-            run(endpoint.unary(SERVER_INFO, b"", self._credential, Patience(Waiter(), time.monotonic() + _CHECK_S)))
+            run(endpoint.unary(SERVER_INFO, b"", self._credential, WaitPolicy(Waiter(), time.monotonic() + _CHECK_S)))
             served.set_result(True)
         except CorvoError:
             served.set_result(False)

@@ -18,11 +18,13 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, TypeVar
 
 from .errors import CorvoError
+from .threads import Threads
 
 T = TypeVar("T")
 _KEEPALIVE = {"TCP_KEEPIDLE": 5, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 5}
@@ -37,9 +39,9 @@ class Waiter:
         """Waits until the socket can be read or written. Returns False if the time is up first."""
         return connection.poll(writing, seconds)
 
-    async def call(self, function: Callable[..., T], *arguments: Any) -> T:
-        """Calls a function that may block."""
-        return function(*arguments)
+    async def call(self, function: Callable[[], T], deadline: float = math.inf) -> T:
+        """Calls a function that may block. Only an event loop can stop waiting for it at the deadline."""
+        return function()
 
 
 class LoopWaiter(Waiter):
@@ -51,7 +53,7 @@ class LoopWaiter(Waiter):
         try:
             (loop.add_writer if writing else loop.add_reader)(descriptor, _wake, woken, True)
         except NotImplementedError:  # the default event loop of Windows
-            return await self.call(connection.poll, writing, seconds)
+            return await self.call(partial(connection.poll, writing, seconds))
         timer = None if seconds == math.inf else loop.call_later(seconds, _wake, woken, False)
         try:
             return await woken
@@ -60,8 +62,16 @@ class LoopWaiter(Waiter):
             if timer:
                 timer.cancel()
 
-    async def call(self, function: Callable[..., T], *arguments: Any) -> T:
-        return await asyncio.to_thread(function, *arguments)
+    async def call(self, function: Callable[[], T], deadline: float = math.inf) -> T:
+        # The application can occupy all threads of the loop's default executor for as long as its jobs run.
+        with closing(Threads("corvo-io")) as threads:
+            try:
+                async with asyncio.timeout(None if deadline == math.inf else deadline - time.monotonic()) as limit:
+                    return await threads.run(function)
+            except TimeoutError:
+                if limit.expired():
+                    raise DeadlineError from None
+                raise
 
 
 def _wake(woken: asyncio.Future[bool], is_ready: bool) -> None:
@@ -70,17 +80,17 @@ def _wake(woken: asyncio.Future[bool], is_ready: bool) -> None:
 
 
 @dataclass(slots=True)
-class Patience:
+class WaitPolicy:
     """How one request waits, and for how long.
 
     Attributes:
-        until: The deadline, by `time.monotonic`. After it, the socket raises `DeadlineError`.
-        silence: After this many seconds without any progress, the connection counts as broken.
+        deadline: A time of `time.monotonic`, after which the socket raises `DeadlineError`.
+        idle_timeout: After this many seconds without any progress, the connection counts as broken.
     """
 
     waiter: Waiter
-    until: float = math.inf
-    silence: float = math.inf
+    deadline: float = math.inf
+    idle_timeout: float = math.inf
 
 
 class DeadlineError(Exception):
@@ -111,15 +121,15 @@ class Socket:
     def fileno(self) -> int:
         return self._socket.fileno()
 
-    async def connect(self, address: Any, patience: Patience) -> None:
+    async def connect(self, address: Any, policy: WaitPolicy) -> None:
         code = self._socket.connect_ex(address)
         if code in (errno.EINPROGRESS, errno.EWOULDBLOCK):
-            await self._wait(True, patience)
+            await self._wait(True, policy)
             code = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
         if code:
             raise OSError(code, os.strerror(code))
 
-    async def start_tls(self, context: ssl.SSLContext, host: str, patience: Patience) -> None:
+    async def start_tls(self, context: ssl.SSLContext, host: str, policy: WaitPolicy) -> None:
         with self._closing:
             tls = context.wrap_socket(self._socket, server_hostname=host, do_handshake_on_connect=False)
             self._socket = self._tls = tls
@@ -127,37 +137,41 @@ class Socket:
             try:
                 return tls.do_handshake()
             except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as wanted:
-                await self._wait(isinstance(wanted, ssl.SSLWantWriteError), patience)
+                await self._wait(isinstance(wanted, ssl.SSLWantWriteError), policy)
 
-    async def send(self, data: bytes, patience: Patience) -> None:
+    async def send(self, data: bytes, policy: WaitPolicy) -> None:
         rest = memoryview(data)
         while rest:
             try:
-                rest = rest[self._socket.send(rest) :]
+                sent = self._socket.send(rest)
             except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError) as wanted:
-                await self._wait(not isinstance(wanted, ssl.SSLWantReadError), patience)
+                await self._wait(not isinstance(wanted, ssl.SSLWantReadError), policy)
+                continue
+            if not sent:  # this is how gevent's TLS sockets report a full buffer
+                await self._wait(True, policy)
+            rest = rest[sent:]
 
-    async def receive(self, patience: Patience) -> bytes:
+    async def receive(self, policy: WaitPolicy) -> bytes:
         """Returns the next bytes, or none if the peer has closed the connection."""
         writing = False
         while True:
             if not (self._tls and self._tls.pending()):
-                await self._wait(writing, patience)
+                await self._wait(writing, policy)
             try:
                 return self._socket.recv(65_536)
             except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError) as wanted:
                 writing = isinstance(wanted, ssl.SSLWantWriteError)
 
-    async def _wait(self, writing: bool, patience: Patience) -> None:
+    async def _wait(self, writing: bool, policy: WaitPolicy) -> None:
         self._writing = writing
         if self.aborted and not self.poll(writing, 0):
             raise ConnectionAbortedError
-        left = patience.until - time.monotonic()
-        if left > 0 and await patience.waiter.ready(self, writing, min(left, patience.silence)):
+        left = policy.deadline - time.monotonic()
+        if left > 0 and await policy.waiter.ready(self, writing, min(left, policy.idle_timeout)):
             return
-        if left <= patience.silence:
+        if left <= policy.idle_timeout:
             raise DeadlineError
-        raise ConnectionError(f"the connection was silent for {patience.silence:g} s")
+        raise ConnectionError(f"the connection was silent for {policy.idle_timeout:g} s")
 
     def poll(self, writing: bool, seconds: float) -> bool:
         """Blocks until the socket is ready, at most for so many seconds."""

@@ -38,14 +38,15 @@ class blocking(Generic[P, R]):  # noqa: N801 - used like a function
     """A method that runs a coroutine of the client to its end."""
 
     def __init__(self, method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]) -> None:
-        self._method = method
+        def call(instance: Sync, /, *args: P.args, **kwargs: P.kwargs) -> R:
+            return run(method(instance._calls, *args, **kwargs))
+
+        self._function: Any = update_wrapper(call, method)
         self.__doc__ = method.__doc__
 
     def __get__(self, instance: Sync, owner: type | None = None) -> Callable[P, R]:
-        def call(*args: P.args, **kwargs: P.kwargs) -> R:
-            return run(self._method(instance._calls, *args, **kwargs))
-
-        return update_wrapper(call, self._method)
+        bound: Callable[P, R] = self._function.__get__(instance, owner)
+        return bound
 
 
 class iterating(Generic[P, R]):  # noqa: N801 - used like a function

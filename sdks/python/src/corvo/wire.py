@@ -1,7 +1,7 @@
-"""How calls travel: awaited on an event loop, or blocking their thread. Both use the same connections.
+"""Sends one try of a call, either on an event loop or by blocking the calling thread. Both use the same connections.
 
-The client is written once, as coroutines. With `Blocking` they never wait for an event loop, so `run` takes them to
-their end in one go.
+The client is written once, as coroutines. With `Blocking` they never suspend, so `threads.run` can execute them without
+an event loop.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import aclosing, nullcontext
+from functools import partial
 from typing import Protocol, TypeVar
 
 from google.protobuf.message import DecodeError, Message
@@ -23,43 +24,43 @@ from .errors import CorvoError, closed_error, error_of, frame_error, unavailable
 from .http1 import Body, Metadata
 from .requests import MESSAGE_BYTES_MAX
 from .servers import Servers
-from .sockets import LoopWaiter, Patience, Socket, Waiter
+from .sockets import LoopWaiter, Socket, Waiter, WaitPolicy
 from .threads import PerLoop
 
 Response = TypeVar("Response", bound=Message)
 _WORKER_SERVICE = "/corvo.v1.WorkerService/"
-_SILENCE_S = 15.0
+_IDLE_TIMEOUT_S = 15.0
 """Calls of producers and workers are quick, so after this time without a response they go again on a new connection.
 
 It is longer than a node waits for a leader, and well within the default lease.
 """
-_EVENTS_SILENCE_S = 45.0
+_EVENTS_IDLE_TIMEOUT_S = 45.0
 """The server sends a keep-alive on a stream of events every 15 s."""
 _IN_FLIGHT_MAX = 32
 """Each running call needs a connection, so a burst of thousands must wait instead of using up file descriptors."""
-_OF_LEASES = frozenset(_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step"))
+_LEASE_METHODS = frozenset(_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step"))
 """Leases depend on these calls, so they have a limit of their own and never wait behind others."""
 
 
 class Wire(Protocol):
-    """Platform interface of the client."""
+    """Carries the client's calls. Tests and handler processes have implementations without a network."""
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        """One request, one answer. Raises `CorvoError`."""
+        """Sends a request and returns its response. Raises `CorvoError`."""
         ...
 
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
     ) -> AsyncGenerator[Response, None]:
-        """One request, many answers. Raises `CorvoError`."""
+        """Sends a request and yields its responses. Raises `CorvoError`."""
         ...
 
     async def upload(
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
-        """Many requests, one answer, no time limit. Raises `CorvoError`."""
+        """Sends a stream of requests and returns the response, without a time limit. Raises `CorvoError`."""
         ...
 
     async def sleep(self, seconds: float) -> None:
@@ -67,7 +68,7 @@ class Wire(Protocol):
         ...
 
     def blocking(self) -> Wire:
-        """The same for threads without an event loop."""
+        """Returns a wire to the same servers for threads without an event loop."""
         ...
 
 
@@ -81,17 +82,17 @@ class _HttpWire:
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        servers, body, wait = self._servers, request.SerializeToString(), _wait_of(request)
+        servers, body, wait = self._servers, request.SerializeToString(), _long_poll_seconds(request)
         if len(body) > MESSAGE_BYTES_MAX:
             message = f"the request has {len(body)} bytes, and the limit is {MESSAGE_BYTES_MAX}"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument")
-        silence = _SILENCE_S + wait if path.startswith(_WORKER_SERVICE) else math.inf
-        patience = Patience(self._waiter, time.monotonic() + timeout, silence)
+        idle_timeout = _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) else math.inf
+        policy = WaitPolicy(self._waiter, time.monotonic() + timeout, idle_timeout)
         endpoint, timed_out = servers.current(), False
         if watch := None if wait else servers.watch(endpoint.url):
             watch.sent(metadata)
         try:
-            data, leader = await endpoint.unary(path, body, metadata, patience)
+            data, leader = await endpoint.unary(path, body, metadata, policy)
             answer = _decode(response, data)
             if isinstance(answer, LifecycleStreamResponse):
                 _raise_if_not_executed(answer)
@@ -110,28 +111,29 @@ class _HttpWire:
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
     ) -> AsyncGenerator[Response, None]:
-        until = math.inf if timeout is None else time.monotonic() + timeout
-        patience = Patience(self._waiter, until, _EVENTS_SILENCE_S if type(request) is SubscribeRequest else math.inf)
-        return self._stream(path, envelope(request.SerializeToString()), response, metadata, patience)
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        idle_timeout = _EVENTS_IDLE_TIMEOUT_S if type(request) is SubscribeRequest else math.inf
+        policy = WaitPolicy(self._waiter, deadline, idle_timeout)
+        return self._stream(path, envelope(request.SerializeToString()), response, metadata, policy)
 
     async def upload(
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
     ) -> Response:
         async def body() -> AsyncIterator[bytes]:
-            while (request := await self._waiter.call(next, requests, None)) is not None:
+            while (request := await self._waiter.call(partial(next, requests, None))) is not None:
                 yield envelope(request.SerializeToString())
 
-        answers = [one async for one in self._stream(path, body(), response, metadata, Patience(self._waiter))]
+        answers = [one async for one in self._stream(path, body(), response, metadata, WaitPolicy(self._waiter))]
         if not answers:
             raise unavailable("the server ended the call without a response")
         return answers[0]
 
     async def _stream(
-        self, path: str, body: Body, response: type[Response], metadata: Metadata, patience: Patience
+        self, path: str, body: Body, response: type[Response], metadata: Metadata, policy: WaitPolicy
     ) -> AsyncGenerator[Response, None]:
         endpoint = self._servers.current()
         try:
-            async with aclosing(endpoint.stream(path, body, metadata, patience)) as messages:
+            async with aclosing(endpoint.stream(path, body, metadata, policy)) as messages:
                 async for message in messages:
                     yield _decode(response, message)
         except CorvoError as error:
@@ -139,7 +141,7 @@ class _HttpWire:
             raise
 
 
-def _wait_of(request: Message) -> float:
+def _long_poll_seconds(request: Message) -> float:
     """Returns how many seconds the server may wait for a job before it responds."""
     return request.wait_ms / 1000 if isinstance(request, LifecycleStreamRequest) else 0.0
 
@@ -163,26 +165,26 @@ class Awaiting(_HttpWire):
 
     def __init__(self, servers: Servers) -> None:
         super().__init__(servers, LoopWaiter())
-        self._lease_places = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
-        self._other_places = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
+        self._lease_calls = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
+        self._other_calls = PerLoop(lambda: asyncio.Semaphore(_IN_FLIGHT_MAX))
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        if _wait_of(request):
+        if _long_poll_seconds(request):
             return await super().unary(path, request, response, timeout, metadata)
         until = time.monotonic() + timeout
-        places = (self._lease_places if path in _OF_LEASES else self._other_places).get()
+        semaphore = (self._lease_calls if path in _LEASE_METHODS else self._other_calls).get()
         try:
-            async with asyncio.timeout(timeout) if places.locked() else nullcontext():
-                await places.acquire()
+            async with asyncio.timeout(timeout) if semaphore.locked() else nullcontext():
+                await semaphore.acquire()
         except TimeoutError:
-            message = f"the time was over while {_IN_FLIGHT_MAX} other calls waited for their answers"
+            message = f"the call timed out while it waited for {_IN_FLIGHT_MAX} other calls to finish"
             raise error_of(message, reason="TIMEOUT", code="deadline_exceeded") from None
         try:
             return await super().unary(path, request, response, max(0.001, until - time.monotonic()), metadata)
         finally:
-            places.release()
+            semaphore.release()
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -228,7 +230,7 @@ class _InterruptibleWaiter(Waiter):
 
 
 class Cancellable(Blocking):
-    """Calls of one thread that another thread can end."""
+    """Blocking calls that another thread can cancel."""
 
     _waiter: _InterruptibleWaiter
 
@@ -250,7 +252,7 @@ class Cancellable(Blocking):
         self._waiter.ended.wait(seconds)
 
     def back_off(self, seconds: float, at_least: float | None = None) -> None:
-        """Waits, but not beyond `end`, and only `at_least` when another call is answered: the server is back."""
+        """Waits before a retry. After `at_least`, it returns as soon as another call shows that the server is back."""
         self.pause(at_least or 0.0)
         now = time.monotonic()
         until = now + seconds - (at_least or 0.0)
@@ -263,5 +265,5 @@ class Cancellable(Blocking):
         return self._waiter.ended.is_set()
 
     def end(self) -> None:
-        """Ends the call that runs, and all later ones."""
+        """Cancels the running call and all later ones."""
         self._waiter.end()
