@@ -25,21 +25,21 @@ const (
 	exitTime = time.Second
 )
 
-// signalWatch is shared by all workers of the process.
-var signalWatch struct {
-	mu      sync.Mutex
-	workers int // that handle signals
-	// isHandled has a function for each worker that a signal has stopped. It reports whether the program has taken over.
-	isHandled []func() bool
+// signalRelay sends a signal to the process again when the workers that it has stopped have drained.
+type signalRelay struct {
+	mu       sync.Mutex
+	draining int // workers that a signal has stopped
+	// takenOver has a function for each worker that has drained. It reports whether the program is handling the signal.
+	takenOver []func() bool
 }
+
+// relay is shared by all workers of the process.
+var relay signalRelay
 
 // watchSignals stops the worker on the first signal and ends the process on the second. Run calls it before it fetches a
 // job, and calls the returned function when it has drained.
 func (w *Worker) watchSignals(ctx context.Context) (drained func()) {
 	signals := make(chan os.Signal, 1)
-	signalWatch.mu.Lock()
-	signalWatch.workers++
-	signalWatch.mu.Unlock()
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	received := make(chan os.Signal)
 	go func() {
@@ -48,6 +48,7 @@ func (w *Worker) watchSignals(ctx context.Context) (drained func()) {
 		for next := range signals {
 			if first == nil {
 				first, firstAt = next, time.Now()
+				relay.beginDrain()
 				w.stop()
 			} else if time.Since(firstAt) >= signalRepeatTime {
 				exitBy(next)
@@ -58,27 +59,38 @@ func (w *Worker) watchSignals(ctx context.Context) (drained func()) {
 	return func() {
 		signal.Stop(signals)
 		close(signals)
-		first, isAwaited := <-received, isMainGoroutine()
-		signalWatch.mu.Lock()
-		defer signalWatch.mu.Unlock()
-		signalWatch.workers--
-		if first == nil {
-			return
+		if first := <-received; first != nil {
+			isAwaited := isMainGoroutine()
+			relay.endDrain(first, func() bool { return isAwaited || ctx.Err() != nil || w.isStoppedByProgram.Load() })
 		}
-		signalWatch.isHandled = append(signalWatch.isHandled, func() bool {
-			return isAwaited || ctx.Err() != nil || w.isStoppedByProgram.Load()
-		})
-		if signalWatch.workers > 0 {
-			return
-		}
-		isHandled := signalWatch.isHandled
-		signalWatch.isHandled = nil
-		time.AfterFunc(exitTime, func() {
-			if !slices.ContainsFunc(isHandled, func(handled func() bool) bool { return handled() }) {
-				raise(first)
-			}
-		})
 	}
+}
+
+func (r *signalRelay) beginDrain() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.draining++
+}
+
+// endDrain raises the signal after exitTime, unless another worker drains later and does so. A worker that was started
+// after the signal is not waited for: it gets the raised signal as its first.
+func (r *signalRelay) endDrain(sig os.Signal, takenOver func() bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.takenOver = append(r.takenOver, takenOver)
+	r.draining--
+	drained := len(r.takenOver)
+	time.AfterFunc(exitTime, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.draining > 0 || len(r.takenOver) != drained {
+			return
+		}
+		if !slices.ContainsFunc(r.takenOver, func(isTrue func() bool) bool { return isTrue() }) {
+			raise(sig)
+		}
+		r.takenOver = nil
+	})
 }
 
 // exitBy ends the process at once, whoever else handles the signal.

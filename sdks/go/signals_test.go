@@ -88,12 +88,24 @@ func programWithWorker(shape string) {
 		panic(err)
 	}
 	running := sync.OnceFunc(func() { fmt.Println("running") })
-	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) { running() }))
+	var worker *corvo.Worker
+	worker = corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) {
+		running()
+		<-worker.Stopping()
+		time.Sleep(100 * time.Millisecond) // makes the shutdown take a while
+	}))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	cleanUp := func() { time.Sleep(1500 * time.Millisecond) } // takes longer than the worker waits for the program
 	switch shape {
 	case "beside a server":
 		go worker.Run(context.Background())
+		time.Sleep(time.Hour)
+	case "beside a worker that starts during the shutdown":
+		late := corvo.NewWorker(client, corvo.WithOnEvent(nil))
+		corvo.HandleQueue(late, "q", func(context.Context, *corvo.Job[any]) error { return nil })
+		go worker.Run(context.Background())
+		<-worker.Stopping()
+		go late.Run(context.Background())
 		time.Sleep(time.Hour)
 	case "in main":
 		_ = worker.Run(context.Background())
@@ -111,6 +123,7 @@ func TestAfterDrainingAProgramReactsToTheSignalAsItWouldWithoutAWorker(t *testin
 	t.Parallel()
 	for shape, wanted := range map[string]string{
 		"beside a server": "signal: terminated", "in main": "exit status 0", "with its own handler": "exit status 0",
+		"beside a worker that starts during the shutdown": "signal: terminated",
 	} {
 		process := exec.CommandContext(within(t), os.Args[0])
 		process.Env = append(os.Environ(), programShape+"="+shape)
