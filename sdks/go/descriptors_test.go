@@ -36,6 +36,7 @@ var notOffered = map[string][]string{
 		"EnqueueRequest.ending",
 	},
 	"the SDK reads the pages itself, or with Search.Jobs": {"ListSchedulesRequest.limit", "GetChildrenRequest.cursor"},
+	"a worker repeats its declaration instead":            {"DeclareSchedulesRequest.force"},
 	"Client.Fetch fetches nothing ahead":                  {"FetchBatchRequest.free_slots"},
 	"the SDK writes the bytes of an EnqueueRequest":       {"LifecycleStreamRequest.enqueues"},
 }

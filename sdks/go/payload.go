@@ -22,7 +22,9 @@ import (
 //	func (Mail) Queue() string { return "mail" }
 //
 // A payload type may also have a method Defaults() []corvo.EnqueueOption with the options of all its jobs. Options of a
-// call win over them. They also apply when the job is a step of a [Chain] or the callback of a batch. For a queue whose name is known only at run time, see [To].
+// call win over them. They also apply when the job is a step of a [Chain] or the callback of a batch.
+//
+// For a queue whose name is known only at run time, see [To].
 type Payload interface{ Queue() string }
 
 // defaulter is a payload type with options for all its jobs.

@@ -4,6 +4,7 @@ package corvo
 // as it runs, which is how the server knows which versions of the application are alive during a deploy or a rollback.
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -57,7 +58,8 @@ func (w *Worker) declareSchedules() {
 		response, err := call(w.stopping, w.client, w.client.rpc.schedules.DeclareSchedules, request)
 		if err == nil {
 			wasAccepted = true
-			pause(w.stopping, time.Duration(response.RepeatAfterMs)*time.Millisecond)
+			// An empty response, whose body a proxy has lost, must not make this loop spin.
+			pause(w.stopping, cmp.Or(time.Duration(response.RepeatAfterMs)*time.Millisecond, declareRetryTime))
 		} else if e := toError(w.stopping, err); !wasAccepted && e.final() {
 			w.abort(e)
 		} else if w.stopping.Err() == nil {

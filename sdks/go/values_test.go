@@ -104,6 +104,8 @@ func TestDefaultsHoldForChainStepsAndBatchCallbacks(t *testing.T) {
 		if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
 			t.Errorf("%+v, %v", job, err)
 		}
+		_, err = client.Ack(ctx, fetched[0].ID, corvo.AckOptions{Fence: fetched[0].Fence}) // the batch waits for its chain
+		must(t, err)
 	}
 	_, err = client.Batches.Create(ctx, withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
 	if refused := new(corvo.Error); !errors.As(err, &refused) || refused.Field != "callback.unique_key" {
