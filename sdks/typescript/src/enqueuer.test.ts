@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { EnqueueOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
-import type { RetryOptions } from "./index.js";
+import { CorvoError, type RetryOptions } from "./index.js";
 import { gate } from "./testing/events.js";
 import { type Answer, fakeClient, never } from "./testing/fake-server.js";
 
@@ -71,6 +71,21 @@ test("a frame with an unknown outcome is resent unchanged, also after an overloa
   });
   expect(await Promise.all([enqueue(1, { signal: abort.signal }), enqueue(2)])).toEqual(["CANCELLED?", "2"]);
   expect(frames).toEqual(Array(3).fill(frames[0]));
+});
+
+test("a frame is resent unchanged if its stream was ended with an error, because it may have been executed before", async () => {
+  const shuttingDown = { code: "unavailable", reason: "SHUTTING_DOWN" };
+  const retryIds: unknown[] = [];
+  const client = fakeClient(
+    { frame: async (frame) => (retryIds.push(frame.retryId) === 2 ? { frameError: shuttingDown } : added(frame)) },
+    {},
+    async ({ request }) => {
+      retryIds.push(request.retryId);
+      throw new CorvoError("the server is shutting down", shuttingDown);
+    },
+  );
+  await client.enqueue("q", 1, { timeoutMs: 5_000 });
+  expect(retryIds).toEqual(Array(3).fill(retryIds[0]));
 });
 
 test("a rejection after an unknown outcome does not claim that nothing happened", async () => {

@@ -27,10 +27,10 @@ interface Entry {
   tries: number;
   isSettled: boolean;
   /** The frame that carries the job now. */
-  shipment: Shipment | undefined;
+  shared: SharedFrame | undefined;
 }
 
-interface Shipment {
+interface SharedFrame {
   readonly frame: Frame;
   /** How many of its callers still wait. */
   callers: number;
@@ -69,7 +69,7 @@ export class Enqueuer {
         onAbort: undefined,
         tries: 0,
         isSettled: false,
-        shipment: undefined,
+        shared: undefined,
       };
       signal?.addEventListener("abort", (entry.onAbort = () => this.reject(entry, cancelled(signal.reason))));
       this.unsettled.add(entry);
@@ -100,16 +100,16 @@ export class Enqueuer {
       }
       if (end === waiting.length && this.inFlight >= framesInFlight) break;
       sent = end;
-      if (entries.length > 0) void this.ship(entries);
+      if (entries.length > 0) void this.send(entries);
     }
     if (sent > 0) this.waiting = waiting.slice(sent);
   };
 
   /** Sends these jobs in one frame until its outcome is known, or until all their callers have given up. Never rejects. */
-  private async ship(entries: Entry[]): Promise<void> {
+  private async send(entries: Entry[]): Promise<void> {
     const frame = new Frame({ enqueues: entries.map(({ request }) => request) });
-    const shipment = { frame, callers: entries.length };
-    for (const entry of entries) entry.shipment = shipment;
+    const shared = { frame, callers: entries.length };
+    for (const entry of entries) entry.shared = shared;
     // Only the first try counts as in flight, so that a frame in back-off holds up no other.
     this.inFlight++;
     let result = await this.tryOnce(frame);
@@ -121,8 +121,8 @@ export class Enqueuer {
       const error = result;
       const waitMs = this.backoffMs(error, tries);
       for (const entry of entries) if (!this.mayRetry(entry, waitMs)) this.reject(entry, error);
-      if (shipment.callers > 0) await pause(waitMs, this.policy.closed);
-      if (shipment.callers === 0) return;
+      if (shared.callers > 0) await pause(waitMs, this.policy.closed);
+      if (shared.callers === 0) return;
       result = await this.tryOnce(frame);
       if (!(result instanceof CorvoError) || result.outcomeUnknown) continue;
       // A proxy that finds the frame too large has not passed on its earlier tries either. Any other rejection leaves them in doubt.
@@ -132,7 +132,7 @@ export class Enqueuer {
       if (isFinal) for (const entry of entries) this.reject(entry, result);
     }
 
-    for (const entry of entries) entry.shipment = undefined;
+    for (const entry of entries) entry.shared = undefined;
     if (!(result instanceof CorvoError)) return this.deliver(entries, result);
     if (result.retryable || result.code === "unauthenticated" || entries.length === 1)
       return this.retryOrReject(entries, result);
@@ -140,7 +140,7 @@ export class Enqueuer {
     const half = entries.length >> 1;
     for (const part of [entries.slice(0, half), entries.slice(half)]) {
       const left = part.filter(({ isSettled }) => !isSettled);
-      if (left.length > 0) void this.ship(left);
+      if (left.length > 0) void this.send(left);
     }
   }
 
@@ -191,7 +191,7 @@ export class Enqueuer {
     entry.isSettled = true;
     this.unsettled.delete(entry);
     if (entry.onAbort) entry.signal?.removeEventListener("abort", entry.onAbort);
-    if (entry.shipment && --entry.shipment.callers === 0) entry.shipment.frame.cancel();
+    if (entry.shared && --entry.shared.callers === 0) entry.shared.frame.cancel();
     return true;
   }
 

@@ -10,7 +10,7 @@ import {
   type LifecycleStreamResponseSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { CorvoError, cancelled, toCorvoError } from "./errors.js";
+import { afterUnknown, CorvoError, cancelled, toCorvoError } from "./errors.js";
 import { newRequestId } from "./requests.js";
 
 export type FrameRequest = LifecycleStreamRequestInit & { requestId: number };
@@ -79,9 +79,11 @@ export class Frame {
     try {
       if (isFirst) response = await sendOnStream?.(this);
     } catch (thrown) {
-      // A rejection may concern only this stream, for example because its token has expired.
       const error = toCorvoError(thrown);
       if (error.outcomeUnknown) throw error;
+      // The error may concern only this stream, for example because its token has expired. It may also have ended the stream
+      // after the frame was executed, so a rejection of the next try does not prove that nothing happened.
+      return this.send({ transport, currentUrl }).catch((next: CorvoError) => Promise.reject(afterUnknown(next)));
     }
     if (response === undefined || response.error === "NOT_LEADER") response = await this.call(transport);
     if (response.frameError) throw errorOf(response.frameError);

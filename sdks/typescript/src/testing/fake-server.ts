@@ -13,6 +13,7 @@ import { onTestFinished } from "vitest";
 import { CorvoClient } from "../client.js";
 import type { RetryOptions } from "../client-options.js";
 import { Enqueuer } from "../enqueuer.js";
+import type { FrameRoutes } from "../frames.js";
 import { frameMethod } from "../frames.js";
 import type { RetryPolicy } from "../retry.js";
 
@@ -33,10 +34,15 @@ function routesOf(server: FakeServer): (router: ConnectRouter) => void {
 }
 
 /** Returns a client whose server is in memory. */
-export function fakeClient(server: FakeServer, options: RetryOptions = {}): CorvoClient {
-  const routes = { transport: createRouterTransport(routesOf(server)) };
+export function fakeClient(
+  server: FakeServer,
+  options: RetryOptions = {},
+  sendOnStream?: FrameRoutes["sendOnStream"],
+): CorvoClient {
+  const transport = createRouterTransport(routesOf(server));
+  const routes = { transport, sendOnStream };
   const node = { routes, openEnqueuer: (policy: RetryPolicy) => new Enqueuer(routes, policy) };
-  return new CorvoClient({ ...routes, node, backoff: { baseMs: 1, capMs: 5 }, ...options });
+  return new CorvoClient({ transport, node, backoff: { baseMs: 1, capMs: 5 }, ...options });
 }
 
 /** Serves it over HTTP/2 until the test has finished. Returns the port. */
