@@ -26,8 +26,10 @@ type Generated<T, Path extends string, Depth extends 0[] = []> = Depth["length"]
 
 type None<Paths extends never> = Paths;
 
+// `connecting`, `routes` and `declare` are marked as internal: only the worker uses them.
 export type Plain = [
-  None<Generated<Omit<sdk.CorvoClient, "rpc" | "connecting">, "client">>,
+  None<Generated<Omit<sdk.CorvoClient, "rpc" | "connecting" | "routes" | "schedules">, "client">>,
+  None<Generated<Omit<sdk.Schedules, "declare">, "client.schedules">>,
   None<Generated<sdk.JobContext<unknown>, "context">>,
   None<Generated<sdk.WorkerEvent, "event">>,
   None<Generated<Omit<typeof sdk, "connect">, "sdk">>,

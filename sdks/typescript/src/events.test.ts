@@ -25,7 +25,7 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
 
   const { events, next, newest } = await client.events({ queues: ["mail"] });
   expect(events.map((event) => event.type)).toEqual(["queue_created", "enqueued", "queue_paused"]);
-  expect(events[1]).toMatchObject({ jobId: id, queue: "mail", at: expect.any(Date), index: expect.any(BigInt) });
+  expect(events[1]).toMatchObject({ jobId: id, queue: "mail", at: expect.any(Date), index: expect.any(Number) });
   expect([next, newest]).toEqual([events[2].seq, events[2].seq]);
   expect((await client.events({ after: next })).events).toEqual([]);
   // The server decides when "now" starts, so jobs are added until one is reported.

@@ -30,7 +30,7 @@ test("atLeast: every read asks for the index, writes do not, and an index of its
   await client.explain("job_1");
   await client.workers();
   await client.search.page({ queue: "mail" });
-  await client.search.page({ queue: "mail" }, { minIndex: 80n });
+  await client.search.page({ queue: "mail" }, { minIndex: 80 });
   await client.search.errors();
   await client.batches.children("job_1");
   await client.budgets.list();
