@@ -1,4 +1,5 @@
 import type { UsageReport } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import type { Usage } from "./step.js";
 
 /** Limits of an agent job: above them it is held for a person. */
@@ -10,6 +11,8 @@ export interface AgentLimits {
   /** Longest time of one iteration from its fetch, in ms; after it the attempt has failed. Default: no limit. */
   iterationTimeoutMs?: number;
 }
+
+const limitNames: OptionNames<AgentLimits> = { maxIterations: true, maxCostUsd: true, iterationTimeoutMs: true };
 
 /** Where an agent job is. */
 export interface AgentPosition {
@@ -73,6 +76,7 @@ export function agentConfig(
   limits: AgentLimits | undefined,
 ): { maxIterations: number; maxCostUsd: number; iterationTimeout: string } | undefined {
   if (!limits) return undefined;
+  checkOptions("agent", limits, limitNames);
   const { maxIterations = 0, maxCostUsd = 0, iterationTimeoutMs } = limits;
   return {
     maxIterations,

@@ -11,7 +11,8 @@ export interface RetryOptions {
   timeoutMs?: number;
   /** Tries of a call. Default 10: some 8 s of waits together, rides over a restart of the server. 1: never repeat. */
   tries?: number;
-  backoff?: Backoff;
+  /** How long the client waits between two tries. */
+  backoff?: Partial<Backoff>;
 }
 
 export interface ClientOptions extends RetryOptions {

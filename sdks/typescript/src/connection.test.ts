@@ -93,7 +93,9 @@ test("nobody listens: tries as often as told, then says where", async () => {
 
 test("only a client without a configured URL is told how to start a server", async () => {
   const { routes } = openTransport({ urls: ["http://127.0.0.1:1"], isDefaultUrl: true, tls: {}, transport: "auto" });
-  await expect(new CorvoClient({ ...routes, tries: 1 }).serverInfo()).rejects.toThrow(/corvo dev.*CORVO_SERVER/);
+  await expect(new CorvoClient({ transport: routes.transport, tries: 1 }).serverInfo()).rejects.toThrow(
+    /corvo dev.*CORVO_SERVER/,
+  );
 });
 
 describe.each([

@@ -8,13 +8,23 @@ import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Caller } from "./agent-calls.js";
-import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import type { CallOptions, ChangeOptions, ClientOptions, RetryOptions } from "./client-options.js";
 import type { Enqueuer } from "./enqueuer.js";
 import { cancelled } from "./errors.js";
 import type { FrameRoutes } from "./frames.js";
 import { lazyClient } from "./lazy.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import { newRequestId } from "./requests.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "./retry.js";
+
+export const retryOptionNames: OptionNames<RetryOptions> = { timeoutMs: true, tries: true, backoff: true };
+const clientOptionNames: OptionNames<ClientOptions> = {
+  ...retryOptionNames,
+  transport: true,
+  node: true,
+  isDryRun: true,
+  onClose: true,
+};
 
 /** A connection and how calls go over it: calls that break are repeated, and those that change something carry a request id. */
 export class Connection {
@@ -45,6 +55,8 @@ export class Connection {
   private readonly tries: number;
 
   constructor(protected readonly options: ClientOptions) {
+    checkOptions("CorvoClient", options, clientOptionNames);
+    checkOptions("backoff", options.backoff, { baseMs: true, capMs: true });
     const { transport } = options;
     this.rpc = {
       worker: createClient(WorkerService, transport),
@@ -58,7 +70,10 @@ export class Connection {
     };
     this.timeoutMs = checkedMs("timeoutMs", options.timeoutMs ?? 30_000);
     this.tries = options.tries ?? 10;
-    this.backoff = options.backoff ?? defaultBackoff;
+    this.backoff = {
+      baseMs: checkedMs("backoff.baseMs", options.backoff?.baseMs ?? defaultBackoff.baseMs, 0),
+      capMs: checkedMs("backoff.capMs", options.backoff?.capMs ?? defaultBackoff.capMs, 0),
+    };
     if (!(this.tries >= 1)) throw new RangeError(`tries must be 1 or more, not ${this.tries}`);
     this.routes = options.node?.routes ?? { transport };
     this.enqueuer = options.node?.openEnqueuer({ tries: this.tries, backoff: this.backoff, closed: this.life.signal });

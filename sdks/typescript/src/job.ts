@@ -1,5 +1,6 @@
 import type { AgentLimits } from "./agent.js";
-import type { JobSchedule } from "./schedules.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
+import type { JobSchedule, ScheduleOptions } from "./schedules.js";
 import type { SchemaInput, SchemaOutput, StandardSchema } from "./schema.js";
 
 /**
@@ -78,6 +79,31 @@ export interface EnqueueOptions {
   batchId?: string;
 }
 
+export const enqueueOptionNames: OptionNames<EnqueueOptions> = {
+  traceparent: true,
+  priority: true,
+  uniqueKey: true,
+  uniquePeriodSeconds: true,
+  idempotencyKey: true,
+  callbackUrl: true,
+  ending: true,
+  maxAttempts: true,
+  backoff: true,
+  backoffBaseMs: true,
+  backoffMaxMs: true,
+  delayMs: true,
+  scheduledAt: true,
+  expireAfterMs: true,
+  tags: true,
+  checkpoint: true,
+  parentId: true,
+  agent: true,
+  chain: true,
+  dependsOn: true,
+  ignoreMissingDependencies: true,
+  batchId: true,
+};
+
 /** What follows the first step of a chain. */
 export interface ChainOptions {
   /** The steps after the first. The server adds `previous_job_id` and `previous_result` to their payloads. */
@@ -147,10 +173,30 @@ export function defineJob<Payload, Result = void>(
 ): JobDefinition<Payload, Result>;
 export function defineJob(
   queue: string,
-  { schema, schedule, ...options }: EnqueueOptions & Scheduled<unknown> & { schema?: StandardSchema } = {},
+  given: EnqueueOptions & Scheduled<unknown> & { schema?: StandardSchema } = {},
 ): JobDefinition<unknown, unknown> {
-  return { queue: checkedQueue(queue), options, schema, ...(schedule && { schedules: [schedule].flat() }) };
+  checkOptions(`job "${queue}"`, given, { ...enqueueOptionNames, schema: true, schedule: true });
+  const { schema, schedule, ...options } = given;
+  const schedules = schedule && [schedule].flat();
+  for (const one of schedules ?? []) checkOptions(`the schedule of job "${queue}"`, one, jobScheduleNames);
+  return { queue: checkedQueue(queue), options, schema, ...(schedules && { schedules }) };
 }
+
+export const scheduleOptionNames: OptionNames<ScheduleOptions> = {
+  timezone: true,
+  overlap: true,
+  catchUp: true,
+  jitter: true,
+  paused: true,
+  description: true,
+  job: true,
+};
+const jobScheduleNames: OptionNames<JobSchedule<unknown>> = {
+  ...scheduleOptionNames,
+  cron: true,
+  payload: true,
+  name: true,
+};
 
 interface Scheduled<Payload> {
   /** When this job runs by itself. Workers that handle the job and have the option `scheduleSet` declare it. Default: never. */

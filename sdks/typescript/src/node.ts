@@ -1,15 +1,18 @@
 // `connect`, which makes a client for Node from options and environment variables.
+
 import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { CorvoClient } from "./client.js";
 import type { RetryOptions } from "./client-options.js";
+import { retryOptionNames } from "./connection.js";
 import { Enqueuer } from "./enqueuer.js";
 import { probeLeader } from "./leader-probe.js";
 import { openTransport } from "./node-transport.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import { proxyFor } from "./proxy.js";
 import type { RetryPolicy } from "./retry.js";
 import type { TlsOptions } from "./sockets.js";
-import { baseUrlOf, type Credentials } from "./transport-options.js";
+import { baseUrlOf, type Credentials, credentialNames } from "./transport-options.js";
 
 export interface ConnectOptions extends Credentials, RetryOptions {
   /**
@@ -35,12 +38,23 @@ export interface ConnectOptions extends Credentials, RetryOptions {
   followLeader?: boolean;
 }
 
+const connectOptionNames: OptionNames<ConnectOptions> = {
+  url: true,
+  tls: true,
+  transport: true,
+  followLeader: true,
+  ...credentialNames,
+  ...retryOptionNames,
+};
+
 /**
  * Returns a client for Node. Its first call opens a connection, which is reopened when it breaks. An idle connection does
  * not keep the process alive. The client honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`. Throws a `TypeError` if an
  * option or a variable is invalid.
  */
 export function connect(options: ConnectOptions = {}): CorvoClient {
+  checkOptions("connect", options, connectOptionNames);
+  checkOptions("tls", options.tls, { ca: true, cert: true, key: true });
   const { env } = process;
   const url = options.url ?? env.CORVO_SERVER;
   const connecting = {
@@ -61,7 +75,8 @@ export function connect(options: ConnectOptions = {}): CorvoClient {
     return typeof options.bearerToken === "function" ? undefined : new Enqueuer(routes, policy);
   };
   const node = { connecting, routes, openEnqueuer };
-  return new CorvoClient({ ...options, transport: routes.transport, node, onClose: close });
+  const { timeoutMs, tries, backoff } = options;
+  return new CorvoClient({ timeoutMs, tries, backoff, transport: routes.transport, node, onClose: close });
 }
 
 /** Returns the option, or else the variable, or else the first of the allowed values. */

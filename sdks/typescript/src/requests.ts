@@ -9,24 +9,48 @@ import {
   JobOptionsSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { agentConfig } from "./agent.js";
-import type { Enqueued } from "./client-options.js";
-import { type AnyJob, type ChainOptions, type EnqueueOptions, type FollowUp, followUpOptions, queueOf } from "./job.js";
+import type { ChangeOptions, Enqueued } from "./client-options.js";
+import {
+  type AnyJob,
+  type ChainOptions,
+  type EnqueueOptions,
+  enqueueOptionNames,
+  type FollowUp,
+  followUpOptions,
+  queueOf,
+} from "./job.js";
 import { exactJson, jsonText } from "./json.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import { validated } from "./schema.js";
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
 export const defaultJobBackoff = "equal_jitter";
 
-/** The wire's request for a job. Throws on what no server could accept, with the option's name. */
+export const changeOptionNames: OptionNames<ChangeOptions> = { signal: true, timeoutMs: true, requestId: true };
+const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
+const jobFieldNames = { job: true, payload: true, options: true } as const;
+// biome-ignore lint/suspicious/noThenProperty: it names an option and is never awaited
+const chainOptionNames: OptionNames<ChainOptions> = { then: true, onFailure: true, onExit: true };
+const endingNames: OptionNames<NonNullable<EnqueueOptions["ending"]>> = {
+  state: true,
+  result: true,
+  error: true,
+  attempts: true,
+};
+
+/** Builds the request for a job. Throws an error with the option's name if no server could accept it. `names` lists the options that may be given. */
 export function enqueueRequest(
   job: AnyJob,
   payload: unknown,
   given: EnqueueOptions & { requestId?: string },
+  names: OptionNames<EnqueueOptions> = jobOptionNames,
 ): EnqueueRequest {
-  const options = typeof job === "string" ? given : { ...job.options, ...given };
+  checkOptions("a job", given, names);
+  const options = withDefaults(job, given);
   if (options.delayMs !== undefined && options.scheduledAt !== undefined)
     throw new RangeError("delayMs and scheduledAt exclude each other");
   const { ending } = options;
+  checkOptions("ending", ending, endingNames);
   const agent = agentConfig(options.agent);
   // All fields are written out, because `create` takes longer than everything else that is done for a job.
   return {
@@ -68,7 +92,17 @@ export function enqueueRequest(
   };
 }
 
-/** The same, after the job's schema has accepted the payload as the worker will get it. */
+/** Adds the options of the job's definition. An option that is undefined counts as not given. */
+function withDefaults<Options extends EnqueueOptions>(job: AnyJob, given: Options): Options {
+  if (typeof job === "string") return given;
+  const options = { ...job.options } as Options;
+  // A time in the call replaces the definition's delay, and the other way round.
+  if ((given.scheduledAt ?? given.delayMs) !== undefined) options.scheduledAt = options.delayMs = undefined;
+  for (const name in given) if (given[name] !== undefined) options[name] = given[name];
+  return options;
+}
+
+/** Builds the request for a job, after the job's schema has accepted the payload as the worker will get it. */
 export async function checkedRequest(
   job: AnyJob,
   payload: unknown,
@@ -79,10 +113,11 @@ export async function checkedRequest(
   return request;
 }
 
-/** The same for a list. Only a job with a schema costs a promise. */
+/** Builds and validates the requests for a list of jobs. Only a job with a schema costs a promise. */
 export async function checkedRequests(
   jobs: readonly { job: AnyJob; payload?: unknown; options?: EnqueueOptions & { requestId?: string } }[],
 ): Promise<EnqueueRequest[]> {
+  for (const one of jobs) checkOptions("an item in a list of jobs", one, jobFieldNames);
   const requests = jobs.map(({ job, payload, options }) => enqueueRequest(job, payload, options ?? {}));
   await Promise.all(jobs.map(({ job }, i) => checked(job, requests[i])).filter((check) => check !== undefined));
   return requests;
@@ -93,7 +128,9 @@ export function checked(job: AnyJob, { payloadJson }: EnqueueRequest): Promise<u
   return typeof job !== "string" && job.schema ? validated(job.schema, JSON.parse(payloadJson || "{}")) : undefined;
 }
 
-function chainOf(queue: string, { then, onFailure, onExit }: ChainOptions) {
+function chainOf(queue: string, chain: ChainOptions) {
+  checkOptions("chain", chain, chainOptionNames);
+  const { then, onFailure, onExit } = chain;
   if (then.length === 0) throw new RangeError("chain: there is no step behind the first");
   return {
     steps: [{ queue }, ...then.map(followUpOf)],
@@ -110,11 +147,11 @@ export async function callbackOf(callback: FollowUp | undefined) {
   return { callbackQueue: queue, callbackPayloadJson: payloadJson, callbackOptions: options };
 }
 
-function followUpOf({ job, payload, options: own }: FollowUp) {
-  const given = Object.entries({ ...(typeof job !== "string" && job.options), ...own }).filter(
-    ([, is]) => is !== undefined,
-  );
-  const request = enqueueRequest(job, payload, Object.fromEntries(given));
+function followUpOf(followUp: FollowUp) {
+  checkOptions("a chain step or a batch callback", followUp, jobFieldNames);
+  const { job, payload, options: own = {} } = followUp;
+  const request = enqueueRequest(job, payload, own);
+  const given = Object.entries(withDefaults(job, own)).filter(([, value]) => value !== undefined);
   const [unsupported] = given.find(([name]) => !(followUpOptions as readonly string[]).includes(name)) ?? [];
   if (unsupported)
     throw new RangeError(

@@ -36,8 +36,7 @@ test("workers ride over kill -9 of their server: every job is completed, none is
       const batch = Array.from({ length: 100 }, (_, i) => ({
         job: "ride",
         payload: n + i,
-        maxAttempts: 100,
-        backoff: "none" as const,
+        options: { maxAttempts: 100, backoff: "none" as const },
       }));
       for (const [i, { id }] of (await client.enqueueMany(batch)).entries()) ids[n + i] = id;
     }

@@ -9,9 +9,16 @@ import {
   ScheduleService,
 } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
-import type { AnyJob, EnqueueOptions, JobDefinition } from "./job.js";
+import {
+  type AnyJob,
+  type EnqueueOptions,
+  enqueueOptionNames,
+  type JobDefinition,
+  scheduleOptionNames,
+} from "./job.js";
 import { lazyClient } from "./lazy.js";
-import { checkedRequest } from "./requests.js";
+import { checkedChoice, checkOptions } from "./option-names.js";
+import { changeOptionNames, checkedRequest } from "./requests.js";
 
 /** How a schedule runs. */
 export interface ScheduleOptions {
@@ -92,6 +99,7 @@ export class Schedules {
     payload: NoInfer<Payload>,
     options: ScheduleOptions & ChangeOptions = {},
   ): Promise<{ id: string; replaced: boolean }> {
+    checkOptions("a schedule", options, { ...scheduleOptionNames, ...changeOptionNames });
     const request = await scheduleRequest(name, cron, job, payload, options);
     const { id, replaced } = await this.calls.change(options, (o, requestId) =>
       this.rpc.putSchedule({ ...request, requestId }, o),
@@ -155,6 +163,8 @@ export class Schedules {
   }
 }
 
+const { scheduledAt: _scheduledAt, delayMs: _delayMs, ...scheduledJobNames } = enqueueOptionNames;
+
 /** Builds one schedule as the server takes it. Rejects if the payload does not match the schema of the job. */
 export async function scheduleRequest(
   name: string,
@@ -164,14 +174,16 @@ export async function scheduleRequest(
   options: ScheduleOptions,
 ) {
   const { timezone = "", jitter = "", paused, description = "" } = options;
+  checkOptions("a schedule's job", options.job, scheduledJobNames);
+  const request = await checkedRequest(job, payload, options.job ?? {});
   return {
     name,
     cron,
     timezone,
     // A kind of job can have a delay, but the schedule says when its jobs run.
-    job: await checkedRequest(job, payload, { ...options.job, scheduledAt: undefined, delayMs: undefined }),
-    overlap: overlapNumbers[options.overlap ?? "skip"],
-    catchUp: catchUpNumbers[options.catchUp ?? "last"],
+    job: { ...request, scheduledAt: undefined, delayMs: 0n },
+    overlap: overlapNumbers[checkedChoice("overlap", options.overlap ?? "skip", Object.keys(overlapNumbers))],
+    catchUp: catchUpNumbers[checkedChoice("catchUp", options.catchUp ?? "last", Object.keys(catchUpNumbers))],
     jitter,
     paused,
     description,

@@ -1,4 +1,5 @@
 import { Code, ConnectError, createContextKey, type Interceptor } from "@connectrpc/connect";
+import type { OptionNames } from "./option-names.js";
 
 /** What this software calls itself. */
 export const sdkName = "corvo-typescript";
@@ -16,6 +17,8 @@ export interface Credentials {
    */
   namespace?: string;
 }
+
+export const credentialNames: OptionNames<Credentials> = { apiKey: true, bearerToken: true, namespace: true };
 
 /** Says who calls, and which software it is; the server logs the latter at debug level. */
 async function headersOf({ apiKey, namespace, bearerToken }: Credentials): Promise<Record<string, string>> {

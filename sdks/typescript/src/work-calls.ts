@@ -4,11 +4,13 @@ import { type Artifact, usageWords } from "./agent.js";
 import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
 import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
-import { checkedQueue, type EnqueueOptions, type FollowUp, type JobDefinition } from "./job.js";
+import { checkedQueue, type EnqueueOptions, enqueueOptionNames, type FollowUp, type JobDefinition } from "./job.js";
 import { jsonText, objectText } from "./json.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
+import { checkOptions } from "./option-names.js";
 import {
   callbackOf,
+  changeOptionNames,
   checked,
   checkedDelayMs,
   checkedRequests,
@@ -22,6 +24,8 @@ import { activeTraceparent, isTracing } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
 import { FetchedJob, type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
 
+const enqueueCallNames = { ...enqueueOptionNames, ...changeOptionNames };
+
 /** What producers and workers say: jobs are added, leased, kept and ended. */
 export class WorkCalls extends Connection {
   /**
@@ -33,7 +37,7 @@ export class WorkCalls extends Connection {
     payload: NoInfer<Payload>,
     options: EnqueueOptions & ChangeOptions = {},
   ): Promise<Enqueued<Result>> {
-    const request = enqueueRequest(job, payload, options);
+    const request = enqueueRequest(job, payload, options, enqueueCallNames);
     const checking = checked(job, request);
     if (checking) await checking;
     if (isTracing()) traced([request]);
@@ -50,6 +54,7 @@ export class WorkCalls extends Connection {
    * of the error has the jobs of those before it, and the same call with the same `requestId` adds the rest.
    */
   async enqueueMany<Payload>(jobs: readonly JobToAdd<Payload>[], options: ChangeOptions = {}): Promise<Enqueued[]> {
+    checkOptions("enqueueMany", options, changeOptionNames);
     const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
     return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
   }
@@ -60,6 +65,7 @@ export class WorkCalls extends Connection {
     callback?: FollowUp,
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
+    checkOptions("enqueueBatch", options, changeOptionNames);
     const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
     const batch = await callbackOf(callback);
     const requestId = options.requestId ?? newRequestId();

@@ -3,6 +3,7 @@ import type { OnError } from "./attempt.js";
 import type { CorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { type HealthAddress, healthAddress } from "./health.js";
+import { checkedChoice, checkOptions, type OptionNames } from "./option-names.js";
 import { checkedMs } from "./retry.js";
 import type { FetchedJob, WorkerOrder } from "./views.js";
 
@@ -65,6 +66,24 @@ export interface WorkerOptions {
   onEvent?: (event: WorkerEvent) => void;
 }
 
+const workerOptionNames: OptionNames<WorkerOptions> = {
+  concurrency: true,
+  prefetch: true,
+  leaseSeconds: true,
+  workerId: true,
+  hostname: true,
+  version: true,
+  order: true,
+  shutdownTimeoutMs: true,
+  stuckGraceMs: true,
+  signals: true,
+  waitMs: true,
+  onError: true,
+  health: true,
+  scheduleSet: true,
+  onEvent: true,
+};
+
 export type WorkerEvent =
   /** A handler begins. */
   | { type: "started"; job: FetchedJob }
@@ -108,6 +127,7 @@ export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "scheduleSet" |
 
 /** With the defaults; throws with the name of what is out of range. */
 export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOptions {
+  checkOptions("a worker", given, workerOptionNames);
   return {
     concurrency: whole("concurrency", given.concurrency ?? 10, 1, 10_000),
     prefetch: given.prefetch === undefined ? undefined : whole("prefetch", given.prefetch, 0, 10_000),
@@ -115,7 +135,7 @@ export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOption
     workerId: shortName("workerId", given.workerId ?? defaultWorkerId()),
     hostname: shortName("hostname", given.hostname ?? hostname()),
     version: shortName("version", given.version ?? "", 64),
-    order: given.order ?? "fair",
+    order: checkedChoice("order", given.order ?? "fair", ["fair", "strict"]),
     shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 25_000, 0),
     stuckGraceMs: checkedMs("stuckGraceMs", given.stuckGraceMs ?? 30_000, 0),
     signals: given.signals ?? true,

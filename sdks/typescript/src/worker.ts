@@ -1,4 +1,5 @@
 // The worker as applications see it: its handlers, its life cycle and its events. `work-loop.ts` fetches and acknowledges.
+
 import type { Handler, Handling, OnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { describe } from "./failure.js";
@@ -6,6 +7,7 @@ import { Vitals } from "./health.js";
 import { type AnyJob, type JobDefinition, queueOf } from "./job.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
+import { checkOptions, type OptionNames } from "./option-names.js";
 import { checkedMs } from "./retry.js";
 import { ScheduleSet } from "./schedule-set.js";
 import { stopOnSignal } from "./signals.js";
@@ -34,6 +36,8 @@ export interface HandlerOptions {
    */
   handlerTimeoutMs?: number;
 }
+
+const handlerOptionNames: OptionNames<HandlerOptions> = { onError: true, handlerTimeoutMs: true };
 
 /** The time limit of the last heartbeat. A worker that stops must not wait for a server that does not respond. */
 const leaveMs = 1_000;
@@ -86,8 +90,11 @@ export class Worker {
   handle<Payload, Result, Received = Payload>(
     job: JobDefinition<Payload, Result, Received> | string,
     handler: Handler<NoInfer<Received>, NoInfer<Result>>,
-    { onError, handlerTimeoutMs }: HandlerOptions = {},
+    options: HandlerOptions = {},
   ): this {
+    checkOptions("a handler", options, handlerOptionNames);
+    const { onError, handlerTimeoutMs } = options;
+    const timeoutMs = handlerTimeoutMs === undefined ? undefined : checkedMs("handlerTimeoutMs", handlerTimeoutMs);
     const queue = queueOf(job);
     if (this.handlings.has(queue)) throw new Error(`queue "${queue}" has a handler already`);
     if (this.handlings.size >= 100) throw new Error("a worker serves at most 100 queues");
@@ -96,7 +103,7 @@ export class Worker {
       handler: handler as Handler<unknown, unknown>,
       schema: typeof job === "string" ? undefined : job.schema,
       onError: async (error, context) => (await onError?.(error, context)) ?? this.o.onError?.(error, context),
-      timeoutMs: handlerTimeoutMs === undefined ? undefined : checkedMs("handlerTimeoutMs", handlerTimeoutMs),
+      timeoutMs,
     });
     if (this.ran) {
       this.loop.refetch();

@@ -1,0 +1,42 @@
+import { expect, test } from "vitest";
+import { connect, defineJob, followUp, outbox, Worker } from "./index.js";
+import { connectWeb } from "./web.js";
+import { recorder } from "./without-server.js";
+
+/** Options as plain JavaScript may pass them. */
+const untyped = (options: unknown) => options as never;
+const client = recorder();
+const enqueue = (options: object) => client.enqueue("q", 1, untyped(options));
+
+test.each<[string, () => unknown]>([
+  ['"apikey" of connect. Did you mean "apiKey"?', () => connect(untyped({ apikey: "k" }))],
+  ['"redis" of connect. The options are: url, tls,', () => connect(untyped({ redis: {} }))],
+  ["The options of connect must be an object, not a string.", () => connect(untyped("http://corvo"))],
+  ['"certs" of tls. Did you mean "cert"?', () => connect(untyped({ tls: { certs: "" } }))],
+  ['"cap" of backoff. Did you mean "capMs"?', () => connect(untyped({ backoff: { cap: 1 } }))],
+  ['"token" of connectWeb. Did you mean "bearerToken"?', () => connectWeb(untyped({ url: "/", token: "t" }))],
+  ['"attempts" of job "q". Did you mean "maxAttempts"?', () => defineJob("q", untyped({ attempts: 1 }))],
+  ['"timeZone" of the schedule of job "q"', () => defineJob("q", untyped({ schedule: [{ timeZone: "UTC" }] }))],
+  ['"delay" of a job. Did you mean "delayMs"?', () => enqueue({ delay: 5 })],
+  ['"maxCost" of agent. Did you mean "maxCostUsd"?', () => enqueue({ agent: { maxCost: 5 } })],
+  ['"onFail" of chain. Did you mean "onFailure"?', () => enqueue({ chain: { onFail: { job: "q" } } })],
+  ['"opts" of an item', () => client.enqueueMany([untyped({ job: "q", payload: 1, opts: {} })])],
+  ['"requestID" of enqueueMany', () => client.enqueueMany([], untyped({ requestID: "r" }))],
+  ['"prio" of a job', () => client.enqueueBatch([], followUp(defineJob<number>("q"), 1, untyped({ prio: "high" })))],
+  ['"signal" of a job', () => outbox.row("q", 1, untyped({ signal: new AbortController().signal }))],
+  ['"tz" of a schedule', () => client.schedules.put("s", "@daily", "q", 1, untyped({ tz: "UTC" }))],
+  ['Invalid overlap "alow"', () => client.schedules.put("s", "@daily", "q", 1, untyped({ overlap: "alow" }))],
+  ['"concurency" of a worker. Did you mean "concurrency"?', () => new Worker(client, untyped({ concurency: 1 }))],
+  ['Invalid order "fifo": use fair or strict.', () => new Worker(client, untyped({ order: "fifo" }))],
+  ['Did you mean "handlerTimeoutMs"?', () => new Worker(client).handle("q", () => {}, untyped({ timeoutMs: 1 }))],
+])("a misspelled option is rejected: %s", async (message, use) => {
+  await expect(async () => use()).rejects.toThrow(message);
+  expect(client.added).toEqual([]);
+});
+
+test("an option that is undefined keeps the definition's default, and a time replaces its delay", async () => {
+  const own = recorder();
+  const scheduledAt = new Date(5_000);
+  await own.enqueue(defineJob<number>("q", { maxAttempts: 1, delayMs: 9 }), 1, { maxAttempts: undefined, scheduledAt });
+  expect(own.added[0].options).toEqual({ maxAttempts: 1, scheduledAt });
+});
