@@ -8,7 +8,7 @@
 # STORES       log stores (default: segments level; bolt, badger and pebble mean segments)
 # SHARDS       numbers of shards (default: 1). The load uses one namespace in each shard, and each result is compared with
 #              that of the first number. On one node this shows what shards cost. For what they gain on three nodes,
-#              run: npm run bench -- --only "three shards"
+#              run: npm run bench -- --corvo-only --only "three shards"
 # PRESET       single-node, failure or cluster: settings of corvo bench; cluster measures three nodes
 # JOBS, CONCURRENCY, WORKERS, PROTOCOL, COMBINED, WORKER_QUEUES: as the flags of corvo bench
 # DURABLE, DATA_BASE: see scripts/server.sh

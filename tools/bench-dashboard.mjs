@@ -9,7 +9,7 @@ Usage: npm run bench:dashboard -- [flags]
   --inputs N    keys and clicks in the live tail while 1,000 events a second arrive (default: 150)
   -h, --help    this text
 
-Takes under a minute. Nothing else should run meanwhile. What open dashboards cost the server: npm run bench -- --only dashboards
+Takes under a minute. Nothing else should run meanwhile. What open dashboards cost the server: npm run bench -- --corvo-only --only dashboards
 `;
 
 const options = {

@@ -1,106 +1,105 @@
-// What `npm run bench:sdks` runs: a program for each SDK, and other job queues, which are installed in `.cache` only.
-import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+// Installs and builds the programs that `npm run bench` runs: a client for each SDK, and the clients and servers of
+// the other job queues. Those are installed into node_modules/.cache on first use, and are not dependencies of Corvo.
+import "./typescript-loader.mjs";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { environment, prepare as preparePython } from "../sdks/python/environment.mjs";
-import { root, run, step } from "./lib.mjs";
-import { findGo, requirePython } from "./toolchain.mjs";
+import { bytecodeCache, prepare as preparePython } from "../sdks/python/environment.mjs";
+import { root, step } from "./lib.mjs";
+import { goTestEnvironment, requireGo, requirePython } from "./toolchain.mjs";
 
-const versions = { bullmq: "6.7.12", ioredis: "6.1.0", asynq: "v0.26.0", dramatiq: "2.2.1", redis: "8" };
-const cache = join(root, ".cache", "bench-sdks");
-const peers = join(root, "packages/bench/peers");
-const go = { ...process.env, GOFLAGS: process.env.GOFLAGS ?? "-buildvcs=false", GOWORK: "off" };
+const { install, redisServer, run } = await import("../conformance/deploy/programs.ts");
+
+const clients = join(root, "packages/bench/clients");
+const binaries = join(root, "node_modules/.cache/corvo-bench");
+const natsServer = "github.com/nats-io/nats-server/v2@v2.15.1";
 
 const programs = {
-  typescript: () => ({ command: process.execPath, args: [join(root, "sdks/typescript/bench/measure.mjs")] }),
+  "corvo-typescript": () => ({ command: process.execPath, args: [join(clients, "typescript/corvo.mjs")] }),
+  "bullmq-typescript": () => nodeClient("bullmq", "bullmq@6.9.0", "ioredis@6.1.0"),
+  "nats-typescript": () => nodeClient("nats", "@nats-io/jetstream@3.4.0", "@nats-io/transport-node@3.5.0"),
+  "graphile-typescript": () => nodeClient("graphile", "graphile-worker@0.18.0"),
 
-  async go() {
-    requireGo();
-    const program = join(cache, "go-sdk");
-    await run("go", ["build", "-o", program, "./internal/bench"], { cwd: join(root, "sdks/go"), env: go });
-    return { command: program };
-  },
+  "corvo-go": () => goClient("corvo", join(root, "sdks/go")),
+  "asynq-go": () => goPeer("asynq", "github.com/hibiken/asynq@v0.26.0"),
+  "nats-go": () => goPeer("nats", "github.com/nats-io/nats.go@v1.56.0"),
 
-  async python() {
-    requirePython("the benchmark of the Python SDK");
-    const { PYTHONPATH, PYTHONPYCACHEPREFIX } = environment();
-    const args = [join(root, "sdks/python/bench/measure.py")];
-    return { command: await preparePython(), args, env: { PYTHONPATH, PYTHONPYCACHEPREFIX } };
-  },
-
-  async bullmq() {
-    const folder = await installed(`bullmq-${versions.bullmq}-ioredis-${versions.ioredis}`, async (cwd) => {
-      writeFileSync(join(cwd, "package.json"), '{"type":"module"}');
-      const packages = [`bullmq@${versions.bullmq}`, `ioredis@${versions.ioredis}`];
-      await run("npm", ["install", "--no-fund", "--no-audit", "--silent", ...packages], { cwd });
-    });
-    copyFileSync(join(peers, "bullmq.mjs"), join(folder, "bullmq.mjs"));
-    return { command: process.execPath, args: [join(folder, "bullmq.mjs")] };
-  },
-
-  async asynq() {
-    requireGo();
-    const folder = await installed(`asynq-${versions.asynq}`, async (cwd) => {
-      copyFileSync(join(peers, "asynq.go"), join(cwd, "main.go"));
-      await run("go", ["mod", "init", "bench"], { cwd, env: go, stdio: "ignore" });
-      await run("go", ["get", `github.com/hibiken/asynq@${versions.asynq}`], { cwd, env: go, stdio: "ignore" });
-    });
-    copyFileSync(join(peers, "asynq.go"), join(folder, "main.go"));
-    await run("go", ["build", "-o", "asynq", "."], { cwd: folder, env: go });
-    return { command: join(folder, "asynq") };
-  },
-
-  async dramatiq() {
-    requirePython("Dramatiq");
-    const folder = await installed(`dramatiq-${versions.dramatiq}`, (cwd) => {
-      const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", cwd];
-      return run("python3", [...pip, `dramatiq[redis]==${versions.dramatiq}`]);
-    });
-    return { command: "python3", args: [join(peers, "dramatiq_jobs.py")], env: { PYTHONPATH: folder } };
+  "corvo-python": () => pythonClient("corvo", join(root, "sdks/python/src")),
+  async "dramatiq-python"() {
+    const version = "dramatiq[redis]==2.2.1";
+    const pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target"];
+    const folder = await installed(version, async (into) => run(await python(), [...pip, into, version]));
+    return { ...(await pythonClient("dramatiq", folder)), version };
   },
 
   async redis() {
-    const own = join(cache, `redis-${versions.redis}`, "bin/redis-server");
-    if (isThere("redis-server")) return { command: "redis-server" };
-    if (!existsSync(own)) {
-      if (!isThere("micromamba"))
-        throw new Error(
-          'BullMQ, Asynq and Dramatiq need redis-server, which is missing: install Redis, or measure without them by --only "raw|idle"',
-        );
-      await installed(`redis-${versions.redis}`, (cwd) =>
-        run("micromamba", ["create", "-y", "-q", "-p", cwd, "-c", "conda-forge", `redis-server=${versions.redis}`]),
-      );
-    }
-    return { command: own };
+    const skip = (reason) => {
+      throw new Error(reason);
+    };
+    const command = await redisServer({ skip });
+    return { command, version: `Redis ${/v=(\S+)/.exec((await run(command, ["--version"])).stdout)[1]}` };
+  },
+
+  async nats() {
+    const folder = await installed(natsServer, (into) => go(into, ["install", natsServer], { GOBIN: into }));
+    return { command: join(folder, "nats-server"), version: natsServer };
   },
 };
 
-/** How a program is started, after it was installed and built. Rejects with one sentence if something is missing. */
+/** Installs and builds a program, and returns how to start it. Rejects if something that it needs is missing. */
 export async function prepareProgram(name) {
-  mkdirSync(cache, { recursive: true });
   return programs[name]();
 }
 
-/** The folder of something that is installed once. */
-async function installed(name, install) {
-  const folder = join(cache, name);
-  if (existsSync(folder)) return folder;
-  const fresh = `${folder}.${process.pid}`;
-  mkdirSync(fresh, { recursive: true });
-  try {
-    await step(`install ${name} in .cache (once)`, () => install(fresh));
-    renameSync(fresh, folder);
-  } finally {
-    rmSync(fresh, { recursive: true, force: true });
-  }
-  return folder;
+/** Starts a PostgreSQL with its default settings, which sync every commit. */
+export async function startPostgres(home) {
+  const { startPostgresIn } = await import("../conformance/deploy/postgres.ts");
+  return startPostgresIn(home);
 }
 
-function requireGo() {
-  if (findGo() === undefined)
-    throw new Error("the Go SDK and Asynq need Go 1.26 or newer: install it from https://go.dev/dl/");
+async function nodeClient(name, ...packages) {
+  const version = packages.join(", ");
+  const folder = await installed(version, (cwd) => {
+    writeFileSync(join(cwd, "package.json"), "{}");
+    return run("npm", ["install", "--no-fund", "--no-audit", ...packages], { cwd });
+  });
+  // Node looks for packages next to the file that imports them.
+  cpSync(join(clients, "typescript"), folder, { recursive: true });
+  return { command: process.execPath, args: [join(folder, `${name}.mjs`)], version };
 }
 
-function isThere(program) {
-  return spawnSync(program, ["--version"], { stdio: "ignore" }).status === 0;
+async function goPeer(name, version) {
+  const folder = await installed(version, async (cwd) => {
+    await go(cwd, ["mod", "init", "bench"]);
+    await go(cwd, ["get", version]);
+  });
+  return { ...(await goClient(name, folder)), version };
+}
+
+/** Builds the loads together with one product's file. The module in `folder` supplies the product's library. */
+async function goClient(name, folder) {
+  const command = join(binaries, name);
+  await go(folder, ["build", "-o", command, join(clients, "go/loads.go"), join(clients, `go/${name}.go`)]);
+  return { command };
+}
+
+function go(cwd, args, variables = {}) {
+  requireGo();
+  return run("go", args, { cwd, env: { ...process.env, ...goTestEnvironment, GOWORK: "off", ...variables } });
+}
+
+async function pythonClient(name, library) {
+  const args = [join(clients, `python/${name}_client.py`)];
+  return { command: await python(), args, env: { PYTHONPATH: library, ...bytecodeCache } };
+}
+
+function python() {
+  requirePython("the benchmark");
+  return preparePython();
+}
+
+function installed(what, fill) {
+  return install(`bench-${what.replace(/[^\w.]+/g, "-")}`, (into) => {
+    mkdirSync(into, { recursive: true });
+    return step(`install ${what} (only once)`, () => fill(into));
+  });
 }

@@ -1,34 +1,33 @@
-import { beforeAll, expect, test } from "vitest";
-import { outputOf, type Program } from "../packages/bench/src/program.js";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { Client, type Installer, type Program } from "../packages/bench/src/program.js";
 import { TestServer } from "../sdks/typescript/src/testing/server.js";
 
-const file = new URL("bench-programs.mjs", import.meta.url).href;
-const { prepareProgram } = (await import(file)) as { prepareProgram(name: string): Promise<Program> };
-const sdks = ["typescript", "go", "python"];
+const { prepareProgram } = (await import(new URL("bench-programs.mjs", import.meta.url).href)) as Installer;
 let programs: Program[];
 // The first run installs and compiles, which can take minutes.
 beforeAll(async () => {
-  programs = await Promise.all(sdks.map(prepareProgram));
+  programs = await Promise.all(["corvo-typescript", "corvo-go", "corvo-python"].map(prepareProgram));
 }, 900_000);
 
-test("the benchmark of each SDK adds jobs, does them, and says how fast", async () => {
-  const rate = { perSecond: expect.any(Number), cpuUs: expect.any(Number) };
-  for (const program of programs) {
-    const server = await TestServer.start();
-    const measure = (what: string, jobs: number) =>
-      outputOf(program, [what, String(jobs)], { CORVO_SERVER: server.url, BENCH_PAYLOAD: '{"data":"x"}' });
-    try {
-      expect(await measure("enqueue", 1000)).toEqual(rate);
-      const queues = await fetch(`${server.url}/api/v1/queues`).then((response) => response.json());
-      expect(queues).toMatchObject([{ name: "bench.enqueue", pending: 1000 }]);
-      const jobs = Array.from({ length: 100 }, () => ({ queue: "bench.worker", payload: {} }));
-      const headers = { "content-type": "application/json" };
-      const added = { method: "POST", headers, body: JSON.stringify({ jobs }) };
-      expect((await fetch(`${server.url}/api/v1/enqueue/batch`, added)).ok).toBe(true);
-      expect(await measure("work", 100)).toEqual(rate);
-      expect(await measure("latency", 10)).toEqual({ p50Ms: expect.any(Number), p99Ms: expect.any(Number) });
-    } finally {
-      await server.end();
-    }
+test("the benchmark's client for each SDK adds jobs and works them off", async () => {
+  const server = await TestServer.start();
+  onTestFinished(() => server.end());
+  const done = (jobs: number) => ({ jobs, ms: expect.any(Number) });
+  for (const [i, program] of programs.entries()) {
+    const client = new Client(program, server.url);
+    onTestFinished(() => client.stop());
+    await client.ask({ do: "open", queue: `bench_${i}`, payload: '{"data":"x"}' });
+    expect(await client.enqueueOne()).toEqual(done(1));
+    expect(await client.ask({ do: "enqueue", concurrency: 4, batch: 10, jobs: 25, ms: 60_000 })).toEqual(done(25));
+    expect(await client.ask({ do: "count" })).toMatchObject({ jobs: 26 });
+    expect(await client.ask({ do: "work", concurrency: 10, jobs: 26 })).toEqual(done(26));
+    const queue = await fetch(`${server.url}/api/v1/queues/bench_${i}`);
+    expect(await queue.json()).toMatchObject({ completed: 26 });
+    if (i === 0) expect(await client.ask({ do: "latency", concurrency: 1, jobs: 5, perSecond: 1000 })).toEqual(done(5));
   }
+});
+
+test("a client that ends is reported", async () => {
+  const client = new Client({ command: "false" }, "");
+  await expect(client.enqueueOne()).rejects.toThrow('the client ended with exit code 1 during the command "enqueue"');
 });

@@ -1,92 +1,92 @@
-// npm run bench: the table of the README, with the limits of this machine.
+// npm run bench: compares Corvo with other job queues, and measures what only Corvo has.
 import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ensureBuilt, main, root, whole } from "./lib.mjs";
 
-const help = `Measures this checkout: starts servers of its own, one load after the other, and prints the table of README.
+const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, NATS JetStream and graphile-worker. The products take turns at each load,
+and each row shows Corvo's ratio to the best of the others. docs/performance.md explains the method.
 
 Usage: npm run bench -- [flags]
 
 Examples:
-  npm run bench -- --only "cycle at c=1" --runs 1       one row, under a minute
-  npm run bench -- --only "three shards"                what shards gain on three nodes, about 3 minutes (only Linux)
-  npm run bench -- --save before.json                   all rows, kept
-  npm run bench -- --compare before.json                all rows, and the change against it
+  npm run bench -- --save report.json                    the whole comparison, about 10 minutes
+  npm run bench -- --only "worker, Go"                   three rows of it
+  npm run bench -- --publish report.json                 write the results into docs/performance.md
+  npm run bench -- --corvo-only --only "three shards"    what shards gain on three nodes, about 3 minutes (only Linux)
 
-  --runs N          how often each row is measured; the median counts (default: 3). A cost is the median of N pairs, at least 7
-  --seconds N       how long each run of a rate lasts (default: 5); with --against also a part of a second
-  --only "A|B"      rows whose name contains A or B, as it stands in the table; upper or lower case (default: all)
-  --save FILE       write the report as JSON
+  --corvo-only      measure failover, memory, a million jobs and the costs of features instead; all of these rows take an hour
+  --only "A|B"      rows whose name contains A or B, in upper or lower case; a whole name selects only that row (default: all)
+  --runs N          the number of rounds, of which the median counts (default: 5; with --corvo-only or --against: 3)
+  --seconds N       how long a turn is measured (default: 0.6; with --corvo-only or --against: 5)
+  --save FILE       write the report as JSON, after each row
   --compare FILE    print the change against a saved report
-  --publish FILE    write a saved report into docs/performance.md; measures nothing
+  --publish FILE    write a saved report into docs/performance.md and measure nothing; if you repeat the flag, later rows win
   --against DIR     compare with another checkout, built, by turns: processor time of the server's main thread for a job (only Linux)
   --nodes N         with --against: 1 or 3. With 3, each checkout runs as a cluster, and its leader is measured (default: 1)
   --directory DIR   where servers keep their data, on the disk that is to be measured (default: ${join(tmpdir(), "corvo-bench")})
-  --json            print the report as JSON
   -h, --help        this text
 
-First this machine's own ceilings (fdatasync, round trips, memory), in some seconds. A rate takes --runs times --seconds and the start of a
-server each time; rows of a million jobs add those jobs first. Plan an hour for all rows, and some gigabytes of disk. Nothing else should run
-meanwhile. Exit code 1 when an operation failed. A server that runs already: npx corvo bench --help
+The first run installs the other products into node_modules/.cache. It needs Go, Python, Redis or micromamba, and Debian's PostgreSQL
+or apt-get. Nothing else should run meanwhile. The exit code is 1 if a product failed. To measure a running server, use npx corvo bench.
 `;
 
 const text = (value) => ({ type: "string", default: value });
 const options = {
-  runs: text("3"),
-  seconds: text("5"),
+  "corvo-only": { type: "boolean", default: false },
+  runs: text(""),
+  seconds: text(""),
   only: text(""),
   save: text(""),
   compare: text(""),
-  publish: text(""),
+  publish: { type: "string", multiple: true },
   against: text(""),
   nodes: text("1"),
   directory: text(join(tmpdir(), "corvo-bench")),
-  json: { type: "boolean", default: false },
 };
 
 main(
   async (values) => {
-    const runs = whole("runs", values.runs);
-    // Short turns are affected least by other work on the machine.
-    const isShort = values.against && /^0\.\d*[1-9]$/.test(values.seconds);
-    const seconds = isShort ? Number(values.seconds) : whole("seconds", values.seconds);
+    const isComparison = !values["corvo-only"] && !values.against;
+    const runs = whole("runs", values.runs || (isComparison ? "5" : "3"));
+    const seconds = Number(values.seconds || (isComparison ? 0.6 : 5));
+    if (!(seconds > 0)) throw new Error(`--seconds "${values.seconds}" is not a number above 0`);
     const nodes = whole("nodes", values.nodes);
     if (nodes !== 1 && (nodes !== 3 || !values.against)) throw new Error("--nodes must be 1, or 3 with --against");
     await ensureBuilt();
-    const { runTable, renderTable, compareCpu, renderCpuRow, compareTables, readReport, saveReport, updateDocument } =
-      await import("@corvo/bench");
+    const bench = await import("@corvo/bench");
     if (values.publish) {
       const document = join(root, "docs/performance.md");
-      writeFileSync(document, updateDocument(readFileSync(document, "utf8"), readReport(values.publish)));
+      const reports = values.publish.map(bench.readReport);
+      writeFileSync(document, reports.reduce(bench.updateDocument, readFileSync(document, "utf8")));
       return;
     }
+    const { directory, only } = values;
     const launcher = "packages/cli/bin/corvo.mjs";
     const say = (line) => process.stderr.write(`${line}\n`);
     if (values.against) {
-      const { directory, only } = values;
       const before = join(values.against, launcher);
       const after = join(root, launcher);
-      const rows = await compareCpu({ before, after, nodes, directory, runs, seconds, only, say });
-      for (const row of rows) process.stdout.write(`${renderCpuRow(row)}\n`);
+      const rows = await bench.compareCpu({ before, after, nodes, directory, runs, seconds, only, say });
+      for (const row of rows) process.stdout.write(`${bench.renderCpuRow(row)}\n`);
       if (rows.some((row) => row.errors > 0)) throw new Error("some operations failed");
       return;
     }
     // Read first, so that a wrong name is reported at once.
-    const before = values.compare && readReport(values.compare);
-    const report = await runTable({
-      corvo: join(root, launcher),
-      directory: values.directory,
-      runs,
-      seconds,
-      only: values.only,
-      say,
-    });
-    if (report.rows.length === 0) throw new Error(`no row's name contains "${values.only}"`);
-    process.stdout.write(values.json ? `${JSON.stringify(report, null, 2)}\n` : `${renderTable(report)}\n`);
-    if (values.save) saveReport(values.save, report);
-    if (before) process.stdout.write(`\n${compareTables(before, report)}\n`);
-    if (report.rows.some((row) => row.errors > 0)) throw new Error("some operations failed: see the notes");
+    const before = values.compare && bench.readReport(values.compare);
+    const measure = isComparison ? bench.runComparison : bench.runCorvoOnly;
+    const installer = await import("./bench-programs.mjs");
+    let report;
+    for await (report of measure({ corvo: join(root, launcher), directory, runs, seconds, only, say }, installer)) {
+      process.stdout.write(`${bench.renderRow(report.rows.at(-1))}\n`);
+      if (values.save) bench.saveReport(values.save, report);
+    }
+    if (!report)
+      throw new Error(`no row's name contains "${only}"; try it ${isComparison ? "with" : "without"} --corvo-only`);
+    process.stdout.write(`\n${bench.conditions(report)}\n`);
+    if (before) process.stdout.write(`\n${bench.compareTables(before, report)}\n`);
+    const failed = report.rows.filter((row) => row.errors > 0);
+    if (failed.length > 0) throw new Error(`these rows failed: ${failed.map(({ name }) => name).join("; ")}`);
   },
   { help, options },
 );

@@ -26,7 +26,7 @@ function tool(name: string, ...args: string[]): Promise<{ code: number | null; o
   });
 }
 
-test.each(["start", "test", "bench", "bench:dashboard", "bench:sdks", "prove", "demo", "pack", "release"])(
+test.each(["start", "test", "bench", "bench:dashboard", "prove", "demo", "pack", "release"])(
   "npm run %s -- --help says what it does, names every flag and variable, and does nothing",
   async (name) => {
     const { code, out, err } = await tool(name, "--help");
@@ -59,7 +59,6 @@ test.each([
 
 test.each([
   ["bench", "--runs", "0"],
-  ["bench:sdks", "--seconds", "soon"],
   ["prove", "--seconds", "many"],
   ["demo", "--jobs", "-5x"],
 ])("npm run %s refuses %s %s before it builds", async (name, flag, value) => {

@@ -44,7 +44,12 @@ export async function helm(context: TestContext): Promise<(...args: string[]) =>
   return async (...args) => (await run(program, args)).stdout;
 }
 
-export const redisServer = (context: TestContext): Promise<string> =>
+/** Says what happens when a program cannot be installed. A test passes its context, and is then skipped. */
+interface Skipping {
+  skip(reason: string): never;
+}
+
+export const redisServer = (context: Skipping): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
 
 /**
@@ -71,7 +76,7 @@ export async function prometheusProgram({ skip }: TestContext, name: "prometheus
 }
 
 /** Finds a program on the PATH, or installs it from conda-forge with micromamba. Otherwise it skips the test. */
-async function findProgram({ skip }: TestContext, [name, probe]: string[], condaPackage: string): Promise<string> {
+async function findProgram({ skip }: Skipping, [name, probe]: string[], condaPackage: string): Promise<string> {
   if (await works(name, probe)) return name;
   const flags = ["--yes", "--quiet", "--channel", "conda-forge", "--prefix"];
   const folder = await install(condaPackage.replace("=", "-"), (into) =>

@@ -1,51 +1,10 @@
-// Starts a real PostgreSQL for a test file. It is the machine's own if Debian's package is installed, and otherwise
-// that package is unpacked into the cache.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { chownSync, cpSync, globSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { freePort } from "../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../server/test/harness.js";
-import { run, unpackDebian } from "../deploy/programs.js";
+import { startPostgresIn } from "../deploy/postgres.js";
 
-/** PostgreSQL refuses to run as root, so it then runs as the user nobody. */
-const user = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
-
-/** Returns the URL of an empty database. The server stops at the end of the test file. */
+/** Starts a real PostgreSQL, and returns the URL of an empty database. The server stops at the end of the test file. */
 export async function startPostgres(): Promise<string> {
-  const home = temporaryDirectory();
-  if (user) chownSync(home, user.uid, user.gid);
-  const { bin, env } = await findPostgres(home);
-  const options = { ...user, cwd: home, env };
-  const flags = ["--no-sync", "--auth=trust", "--username=app", "--encoding=UTF8", "--locale=C"];
-  await run(join(bin, "initdb"), [...flags, "data"], options);
-  const port = await freePort();
-  const settings = ["-c", "fsync=off", "-c", "jit=off", "-c", "unix_socket_directories="];
-  const server = spawn(join(bin, "postgres"), ["-D", "data", "-h", "127.0.0.1", "-p", `${port}`, ...settings], options);
-  const exit = once(server, "exit");
-  cleanUps.push(() => server.kill("SIGQUIT") && exit);
-  await new Promise<void>((resolve, reject) => {
-    let log = "";
-    server.stderr.on("data", (chunk: Buffer) => {
-      log = (log + chunk.toString()).slice(-4000);
-      if (log.includes("ready to accept connections")) resolve();
-    });
-    exit.then(() => reject(new Error(`PostgreSQL did not start:\n${log}`)), reject);
-  });
-  return `postgres://app@127.0.0.1:${port}/postgres`;
-}
-
-async function findPostgres(home: string): Promise<{ bin: string; env: NodeJS.ProcessEnv }> {
-  const initdbIn = (root: string) => globSync(join(root, "usr/lib/postgresql/*/bin/initdb")).sort().at(-1);
-  const installed = initdbIn("/");
-  if (installed) return { bin: dirname(installed), env: process.env };
-  const { folder, env } = await unpackDebian("postgresql");
-  // The user nobody may not be allowed to enter the checkout, so the programs run from a copy.
-  const copy = join(home, "programs");
-  cpSync(folder, copy, { recursive: true, verbatimSymlinks: true, filter: (path) => !/llvm|libz3/i.test(path) });
-  return {
-    bin: dirname(initdbIn(copy)!),
-    env: { ...env, LD_LIBRARY_PATH: env.LD_LIBRARY_PATH?.replaceAll(folder, copy) },
-  };
+  const { url, stop } = await startPostgresIn(temporaryDirectory(), "fsync=off", "jit=off");
+  cleanUps.push(stop);
+  return url;
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { machine } from "./ceilings.js";
 import { type Measured, payloadOf, type StreamLoad, streamLoad, type Target } from "./loads.js";
+import { machine } from "./machine.js";
 import { restBatchLoad } from "./rest-load.js";
 import { fetchText, type RuntimeFacts, runtimeFacts } from "./server-process.js";
 import { commit, saveReport } from "./table.js";

@@ -79,7 +79,7 @@ export async function compareCpu(options: CpuOptions): Promise<CpuRow[]> {
 type Start = (corvo: string, name: string) => Promise<ServerProcess>;
 
 async function compareAll(options: CpuOptions, home: string): Promise<CpuRow[]> {
-  const bed = new TestBed({ ...options, corvo: options.after }, notMeasured);
+  const bed = new TestBed({ ...options, corvo: options.after });
   const wanted = ({ name }: { name: string }): boolean =>
     options.only.split("|").some((part) => name.toLowerCase().includes(part.toLowerCase()));
   const start: Start = (corvo, name) => ServerProcess.start(corvo, join(home, name), flags);
@@ -218,13 +218,6 @@ async function compareSize(bed: TestBed, { before, after, runs }: CpuOptions, st
     { name: restartName, unit: "ms", pairs: starts, errors: 0 },
   ];
 }
-
-const notMeasured = {
-  fdatasyncPerSecond: 0,
-  http2RoundTripsPerSecond: 0,
-  tcpRoundTripsPerSecond: 0,
-  memoryCopyGbPerSecond: 0,
-};
 
 function residentBytes(pid: number): number {
   return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) * 1024;

@@ -1,56 +1,74 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { type ProductResult, ratios, shapes } from "./comparison.js";
 import { updateDocument } from "./document.js";
-import { sdkRows } from "./rows-of-sdks.js";
-import { aloneRows, groups, type Row, type TableReport } from "./table.js";
+import type { Installer } from "./program.js";
+import { aloneRows, chosen, groups, type Row, type TableReport } from "./table.js";
 import { TestBed } from "./test-bed.js";
 
 const document = readFileSync(new URL("../../../docs/performance.md", import.meta.url), "utf8");
-const ceilings = {
-  fdatasyncPerSecond: 5000,
-  http2RoundTripsPerSecond: 4000,
-  tcpRoundTripsPerSecond: 9000,
-  memoryCopyGbPerSecond: 7,
-};
-const report = (rows: Row[]): TableReport => ({
+const report = (commit: string, ...rows: Row[]): TableReport => ({
   timestamp: "2027-01-02T03:04:05.000Z",
-  commit: "abc1234",
+  commit,
   machine: { os: "linux", arch: "x64", cpus: 2, memory_gb: 24, hostname: "h", cpu: "EPYC", node: "24.1.0" },
-  ceilings,
+  syncsPerSecond: 5000,
+  runs: 3,
+  seconds: 1,
+  versions: ["Redis 8.0.1"],
   rows,
 });
-const row = (name: string): Row => ({
-  name,
-  unit: "jobs/s",
-  more: true,
-  must: 100_000,
-  aim: 200_000,
-  runs: [110_000, 120_000, 130_000],
-  median: 120_000,
-  errors: 0,
+const product = (name: string, ...runs: number[]): ProductResult => ({ name, unit: "jobs/s", runs });
+const products = [product("Corvo", 1000, 2000, 900), product("Asynq", 2000, 1000, 1500), product("NATS", 9, 4000, 9)];
+const row = (name: string, more: Partial<Row> = {}): Row => {
+  const limits = { unit: "x", more: true, must: 0.8, aim: 1 };
+  return { name, ...limits, runs: [0.5, 0.5, 0.6], median: 0.5, errors: 0, products, ...more };
+};
+
+test("each round is compared with its best peer, which for a latency has the lowest value", () => {
+  expect(ratios(products)).toEqual([0.5, 0.5, 0.6]);
+  expect(ratios(products.map((one) => ({ ...one, unit: "ms" })))).toEqual([0.01, 0.5, 0.01]);
 });
 
-test("the document has each row of the table, and its limits", async () => {
-  const options = { corvo: "", directory: "", runs: 1, seconds: 1, only: "", say: () => {} };
-  const bed = new TestBed(options, ceilings);
-  const plans = [...aloneRows(bed), ...(await groups(bed)).flatMap(({ rows }) => rows), ...sdkRows()];
-  const all = plans.map(({ name, must, aim }) => ({ ...row(name), must, aim }));
-  const updated = updateDocument(document, report(all)).split("\n");
-  const limits = (lines: string[]) => lines.filter((line) => line.startsWith("| ")).map((line) => line.split(" | "));
-  const before = limits(document.split("\n"));
-  expect(limits(updated).map((cells) => cells.slice(2, 4))).toEqual(before.map((cells) => cells.slice(2, 4)));
+test("--only takes parts of names, and a whole name selects only that row", () => {
+  const names = chosen({ only: "ENQUEUE, go, c=1|python, c=10" }, shapes).map(({ name }) => name);
+  expect(names).toEqual(["enqueue, Go, c=1", "worker, Python, c=10", "worker, Python, c=100"]);
 });
 
-test("measured rows are replaced, others stay", () => {
-  const updated = updateDocument(document, report([row("enqueue only, streams")]));
-  expect(updated).toContain(
-    "\n| enqueue only, streams | 120,000 jobs/s (110,000 to 130,000) | 100,000 | 200,000 | must reached | 2027-01-02, abc1234 |\n",
+test("the document has every row, with its targets", async () => {
+  const bed = new TestBed({ corvo: "", directory: "", runs: 1, seconds: 1, only: "", say: () => {} });
+  const plans = [...shapes, ...aloneRows(bed, {} as Installer), ...(await groups(bed)).flatMap(({ rows }) => rows)];
+  const all = plans.map(({ name, must, aim }) => row(name, { must, aim }));
+  const targets = (text: string) =>
+    text.match(/^\| .*/gm)?.map((line) =>
+      line
+        .split("|")
+        .slice(3, 5)
+        .map((cell) => cell.trim()),
+    );
+  expect(targets(updateDocument(document, report("a", ...all)))).toEqual(targets(document));
+});
+
+test("a report replaces only its own rows, and a run's conditions stay while a row names the run", () => {
+  const [one, ten] = [row("enqueue, Go, c=1"), row("enqueue, Go, c=10")];
+  const both = [report("a", one, ten), report("b", ten)].reduce(updateDocument, document);
+  expect(both).toContain(
+    "\n| enqueue, Go, c=1 | 0.5 x (0.5 to 0.6) | 0.8 | 1 | falls short | Corvo 1,000 jobs/s | Asynq 1,500 jobs/s<br>NATS 9 jobs/s | 2027-01-02 03:04, a |\n",
   );
-  expect(updated).toContain("\nLast measured on 2 × EPYC, 24 GiB, Node 24.1.0. Its ceilings");
-  const changed = updated.split("\n").filter((line, i) => line !== document.split("\n")[i]);
-  expect(changed).toHaveLength(2);
+  expect(both).toContain(
+    "\n- **2027-01-02 03:04, a:** 2 × EPYC, 24 GiB, 5,000 disk syncs a second, Node 24.1.0; `--runs 3 --seconds 1`; Redis 8.0.1.\n",
+  );
+  expect(both).toContain("03:04, b:**");
+  expect(updateDocument(both, report("b", ten))).toBe(both);
+  expect(updateDocument(both, report("c", one))).not.toContain("03:04, a");
+});
+
+test("a product that failed is shown, and its row has no ratio", () => {
+  const failed = [products[0], { ...product("Asynq"), error: "it crashed" }];
+  expect(
+    updateDocument(document, report("a", row("enqueue, Go, c=1", { runs: [], errors: 1, products: failed }))),
+  ).toContain("| enqueue, Go, c=1 | none | 0.8 | 1 | failed | Corvo 1,000 jobs/s | Asynq failed |");
 });
 
 test("a row without a place in the document is an error", () => {
-  expect(() => updateDocument(document, report([row("enqueue by pigeon")]))).toThrow('no row "enqueue by pigeon"');
+  expect(() => updateDocument(document, report("a", row("enqueue by pigeon")))).toThrow('no row "enqueue by pigeon"');
 });

@@ -1,38 +1,38 @@
-import type { Row, TableReport } from "./table.js";
-import { ceilingsText, format, verdict } from "./table.js";
+// Writes saved reports into the tables of docs/performance.md.
+import { conditions, format, productText, type Row, type TableReport, verdict } from "./table.js";
+
+const runsHeading = "## Conditions of each run";
 
 /**
- * Puts the figures of a report into the tables of a document (`docs/performance.md`). Rows that were not measured keep
- * theirs, so each row says when it was measured. Throws if a table has no row of that name.
+ * Returns the document with the report's rows. Other rows keep their figures, so you can publish several reports, or
+ * measure one row again. Each row names its run, and the conditions of a run are listed as long as a row names it.
+ * Throws if the document has no row of that name.
  */
 export function updateDocument(text: string, report: TableReport): string {
+  const run = `${report.timestamp.slice(0, 16).replace("T", " ")}, ${report.commit}`;
   const lines = text.split("\n");
   for (const row of report.rows) {
     const at = lines.findIndex((line) => line.startsWith(`| ${row.name} |`));
     if (at < 0) throw new Error(`the document has no row "${row.name}"`);
-    lines[at] = documentRow(row, report);
+    lines[at] = `| ${[row.name, ...cells(row), run].join(" | ")} |`;
   }
-  const last = lines.findIndex((line) => line.startsWith(machineLine));
-  if (last < 0) throw new Error(`the document has no line that begins with "${machineLine}"`);
-  lines[last] = machineText(report);
-  return lines.join("\n");
+  const heading = lines.indexOf(runsHeading);
+  if (heading < 0) throw new Error(`the document has no heading "${runsHeading}"`);
+  const isKept = (line: string): boolean => {
+    const listed = /^- \*\*(\d{4}-.+?):\*\* /.exec(line)?.[1];
+    return listed === undefined || (listed !== run && lines.some((row) => row.endsWith(`| ${listed} |`)));
+  };
+  const list = [`- **${run}:** ${conditions(report)}`, ...lines.splice(heading + 2).filter(isKept)];
+  return [...lines, ...list].join("\n");
 }
 
-const machineLine = "Last measured on ";
-
-function machineText({ machine: m, ceilings }: TableReport): string {
-  return `${machineLine}${m.cpus} × ${m.cpu}, ${m.memory_gb} GiB, Node ${m.node}. Its ceilings in that run: ${ceilingsText(ceilings)}.`;
-}
-
-function documentRow(row: Row, { timestamp, commit }: TableReport): string {
-  const spread = row.runs.length > 1 ? ` (${format(Math.min(...row.runs))} to ${format(Math.max(...row.runs))})` : "";
-  const cells = [
-    row.name,
-    `${format(row.median)} ${row.unit}${spread}`,
-    format(row.must),
-    format(row.aim),
-    verdict(row).toLowerCase(),
-    `${timestamp.slice(0, 10)}, ${commit}`,
-  ];
-  return `| ${cells.join(" | ")} |`;
+function cells(row: Row): string[] {
+  const { runs, products, note } = row;
+  const spread = runs.length > 1 ? ` (${format(Math.min(...runs))} to ${format(Math.max(...runs))})` : "";
+  const result = runs.length > 0 ? `${format(row.median)} ${row.unit}${spread}` : "none";
+  const limits = [row.must, row.aim].map((limit) => (limit === undefined ? "" : format(limit)));
+  const status = verdict(row).toLowerCase();
+  if (!products) return [result, ...limits, status];
+  const [own, ...peers] = products.map(productText);
+  return [result, ...limits, note ? `${status}; ${note}` : status, own, peers.join("<br>")];
 }

@@ -1,5 +1,4 @@
 export * from "./bench.js";
-export * from "./ceilings.js";
 export * from "./compare-cpu.js";
 export * from "./document.js";
 export * from "./loads.js";

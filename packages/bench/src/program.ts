@@ -1,56 +1,86 @@
+// Runs the client programs in ../clients. There is one for each product and language. It stays alive between turns,
+// reads one command a line as JSON, and prints one line of JSON when it has executed the command.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { wait } from "./test-bed.js";
 
-/** How a program is started that measures one thing and prints it as a line of JSON. */
+/** How to start a program. */
 export interface Program {
   command: string;
   args?: readonly string[];
   env?: Readonly<Record<string, string | undefined>>;
+  /** The names and versions of the other projects' packages that it consists of. */
+  version?: string;
 }
 
-type Environment = Readonly<Record<string, string>>;
-
-/** Runs a program to its end. Returns what it printed. */
-export async function outputOf<T>(program: Program, args: readonly string[], env: Environment): Promise<T> {
-  const child = started(program, args, env);
-  const printed = text(child);
-  await ended(child, args);
-  return ((await printed) === "" ? undefined : JSON.parse(await printed)) as T;
+/** What the benchmark needs from the checkout. tools/bench-programs.mjs implements it. */
+export interface Installer {
+  /** Installs and builds a server, such as `redis`, or a client, such as `corvo-go`. */
+  prepareProgram(name: string): Promise<Program>;
+  startPostgres(home: string): Promise<{ url: string; version: string; stop(): Promise<unknown> }>;
 }
 
-/** Memory in MB of a program that has done its work and waits for more. */
-export async function idleMemory(program: Program, env: Environment): Promise<number> {
-  const child = started(program, ["idle"], env);
-  const over = ended(child, ["idle"]);
-  const ready = once(createInterface({ input: child.stdout as NodeJS.ReadableStream }), "line");
-  await Promise.race([ready, over]);
-  await wait(3000); // until garbage is collected and connections are quiet
-  const megabytes = residentKilobytes(child.pid as number) / 1000;
-  child.stdin?.end();
-  await over;
-  return Math.round(megabytes);
+export type Command =
+  /** Chooses the queue and the payload, as JSON, of the following commands. */
+  | { do: "open"; queue: string; payload: string }
+  /** Adds `batch` jobs a call, until `jobs` jobs were added or `ms` have passed. */
+  | { do: "enqueue"; concurrency: number; batch: number; jobs: number; ms: number }
+  /** Works off the queue. The time runs from the first call of the handler until the server has no unfinished job. */
+  | { do: "work"; concurrency: number; jobs: number; keepRunning?: boolean }
+  /** Adds jobs at a fixed rate. The answer's `ms` is the median time until the handler starts. Only for TypeScript. */
+  | { do: "latency"; concurrency: number; jobs: number; perSecond: number }
+  /** Asks the server how many jobs are unfinished. */
+  | { do: "count" }
+  | { do: "close" };
+
+export interface Answer {
+  jobs: number;
+  ms: number;
 }
 
-/** Runs a program that adds a job whenever `use` asks for one. `enqueue` resolves when the job is acknowledged. */
-export async function withProducer<T>(
-  program: Program,
-  env: Environment,
-  use: (enqueue: () => Promise<unknown>) => Promise<T>,
-): Promise<T> {
-  const child = started(program, ["produce"], env);
-  const over = ended(child, ["produce"]);
-  const lines = createInterface({ input: child.stdout as NodeJS.ReadableStream });
-  try {
-    return await use(() => {
-      child.stdin?.write("\n");
-      return Promise.race([once(lines, "line"), over]);
-    });
-  } finally {
-    child.stdin?.end();
-    await over;
+const answerMsMax = 60_000;
+
+/** A running client program. The caller stops it. */
+export class Client {
+  private readonly child: ChildProcess;
+  private readonly lines: AsyncIterator<string>;
+  private readonly closed: Promise<unknown>;
+
+  /** `server` is the address of the server, or several addresses separated by commas. */
+  constructor({ command, args = [], env }: Program, server: string) {
+    const variables = { ...process.env, ...env, BENCH_SERVER: server };
+    const child = spawn(command, args, { stdio: ["pipe", "pipe", "inherit"], env: variables });
+    child.stdin.on("error", () => {}); // `ask` reports that the program has ended.
+    this.child = child;
+    this.lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    this.closed = once(child, "close").then(([code, signal]) => signal ?? `exit code ${code}`, String);
+  }
+
+  /** Rejects if the program ends or hangs. */
+  async ask(command: Command): Promise<Answer> {
+    let hung = false;
+    const timer = setTimeout(() => {
+      hung = this.child.kill("SIGKILL");
+    }, answerMsMax);
+    this.child.stdin?.write(`${JSON.stringify(command)}\n`);
+    const { done, value } = await this.lines.next();
+    clearTimeout(timer);
+    if (!done) return JSON.parse(value) as Answer;
+    const what = hung ? `did not answer within ${answerMsMax / 1000} s` : `ended with ${await this.closed}`;
+    throw new Error(`the client ${what} during the command "${command.do}"`);
+  }
+
+  enqueueOne(): Promise<Answer> {
+    return this.ask({ do: "enqueue", concurrency: 1, batch: 1, jobs: 1, ms: 0 });
+  }
+
+  residentMegabytes(): number {
+    return Number(execFileSync("ps", ["-o", "rss=", "-p", String(this.child.pid)], { encoding: "utf8" })) / 1000;
+  }
+
+  async stop(): Promise<void> {
+    this.child.kill("SIGKILL");
+    await this.closed;
   }
 }
 
@@ -63,31 +93,4 @@ export function answerOf(child: ChildProcess): Promise<unknown> {
       resolve(message);
     });
   });
-}
-
-function started({ command, args = [], env }: Program, more: readonly string[], own: Environment): ChildProcess {
-  const all = { ...process.env, ...env, ...own };
-  return spawn(command, [...args, ...more], { stdio: ["pipe", "pipe", "inherit"], env: all });
-}
-
-async function text(child: ChildProcess): Promise<string> {
-  let all = "";
-  for await (const part of child.stdout as NodeJS.ReadableStream) all += part;
-  return all;
-}
-
-function ended(child: ChildProcess, args: readonly string[]): Promise<void> {
-  return new Promise((resolve, reject) => {
-    child.once("error", reject);
-    child.once("close", (code, signal) => {
-      if (code === 0) resolve();
-      else reject(new Error(`${child.spawnfile} ${args.join(" ")} ended with ${signal ?? `exit code ${code}`}`));
-    });
-  });
-}
-
-function residentKilobytes(pid: number): number {
-  if (process.platform === "linux")
-    return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
-  return Number(execFileSync("ps", ["-o", "rss=", "-p", String(pid)], { encoding: "utf8" }));
 }

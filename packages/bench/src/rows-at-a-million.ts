@@ -1,8 +1,7 @@
-import { viewCalm } from "./lag.js";
 import type { JobItem } from "./loads.js";
 import { type Asked, Probe, type Probed } from "./probe.js";
 import { runtimeFacts, type ServerProcess } from "./server-process.js";
-import { type Group, type Result, round, type TestBed, wait } from "./test-bed.js";
+import { type Group, type Result, round, type TestBed, viewCalm, wait } from "./test-bed.js";
 
 const jobs = 1_000_000;
 const queues = 5;

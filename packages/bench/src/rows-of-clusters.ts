@@ -46,7 +46,7 @@ const processesOf = ({ alone, members }: Nodes): ServerProcess[] => [alone, ...m
 
 const share = { unit: "%", more: true, must: 40, aim: 60, once: true };
 
-/** The load of the first row of the main table, which has no read view. */
+/** Without the search index. */
 export async function clusterCycleGroup(bed: TestBed): Promise<Group<Nodes>> {
   const name = "three nodes, full cycle, streams, 64 a frame, against one node";
   return {

@@ -33,7 +33,7 @@ Examples:
 In a cluster, the load goes to the leader, whichever node you name. If the server has several shards and you are an
 admin, the load is divided among the namespaces bench-0, bench-1 and so on, one in each shard. They remain afterwards.
 
-The whole table with this machine's ceilings beside it: npm run bench (in a checkout).
+To compare Corvo with other job queues, run npm run bench in a checkout.
 `;
 
 /** Where the benchmark prints. */

@@ -1,15 +1,15 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Ceilings, machine, measureCeilings } from "./ceilings.js";
-import type { Program } from "./program.js";
+import { Comparison, type ProductResult, shapes } from "./comparison.js";
+import { machine, syncsPerSecond } from "./machine.js";
+import type { Installer } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
 import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
 import { scrapeGroup } from "./rows-of-metrics.js";
-import { rateRows } from "./rows-of-rates.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
-import { type ProgramName, type Programs, sdkGroup, sdkRows } from "./rows-of-sdks.js";
+import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
@@ -21,35 +21,66 @@ export interface Row {
   unit: string;
   /** True: higher is better. */
   more: boolean;
-  must: number;
-  aim: number;
+  must?: number;
+  aim?: number;
   runs: number[];
   median: number;
   errors: number;
   note?: string;
+  /** Only in the comparison: the values of Corvo and then of each peer. */
+  products?: ProductResult[];
 }
 
 export interface TableReport {
   timestamp: string;
   commit: string;
   machine: ReturnType<typeof machine>;
-  ceilings: Ceilings;
+  syncsPerSecond: number;
+  runs: number;
+  seconds: number;
+  /** The versions of the other products. */
+  versions: string[];
   rows: Row[];
 }
 
-/** Runs the whole table: one server and one load at a time, medians of `runs`. */
-export function runTable(options: TableOptions): Promise<TableReport> {
-  return reportOf(options, async (bed) => {
-    const rows: Row[] = [];
-    for (const plan of chosen(options, aloneRows(bed))) rows.push(await fresh(options, plan));
-    for (const group of await groups(bed)) rows.push(...(await together(bed, group)));
-    return rows;
-  });
+/** Measures Corvo against other job queues. Yields the report so far after each row. */
+export async function* runComparison(options: TableOptions, installer: Installer): AsyncGenerator<TableReport> {
+  const wanted = chosen(options, shapes);
+  if (wanted.length === 0) return;
+  const report = newReport(options);
+  const home = mkdtempSync(join(options.directory, "corvo-bench-"));
+  chmodSync(home, 0o755); // PostgreSQL may run as another user.
+  const comparison = new Comparison(options, installer, home);
+  try {
+    await comparison.install(wanted);
+    for (const shape of wanted) {
+      report.rows.push(await comparison.measure(shape));
+      yield { ...report, versions: [...comparison.versions] };
+    }
+  } finally {
+    await comparison.stop();
+    rmSync(home, { recursive: true, force: true });
+  }
+}
+
+/** Measures the rows that only Corvo has, one load at a time. Yields the report so far after each row. */
+export async function* runCorvoOnly(options: TableOptions, installer: Installer): AsyncGenerator<TableReport> {
+  const report = newReport(options);
+  const bed = new TestBed(options);
+  for (const plan of chosen(options, aloneRows(bed, installer))) {
+    report.rows.push(await fresh(options, plan));
+    yield report;
+  }
+  for (const group of await groups(bed))
+    for (const row of await together(bed, group)) {
+      report.rows.push(row);
+      yield report;
+    }
 }
 
 /** Rows with a server of their own for each run. */
-export function aloneRows(bed: TestBed): RowPlan<string>[] {
-  return [...rateRows(bed), ...sizeRows(bed)];
+export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
+  return [...sizeRows(bed), ...sdkRows(bed, installer)];
 }
 
 /** The other rows of the table. */
@@ -66,28 +97,19 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
   ] as Group<unknown>[];
 }
 
-/** The table of the SDKs. `prepare` installs and builds what the chosen rows need, before anything is measured. */
-export async function runSdkTable(
-  options: TableOptions,
-  prepare: (name: ProgramName) => Promise<Program>,
-): Promise<TableReport> {
-  const programs: Partial<Record<ProgramName, Program>> = {};
-  for (const { needs } of chosen(options, sdkRows())) for (const name of needs) programs[name] ??= await prepare(name);
-  return reportOf(options, (bed) => together(bed, sdkGroup(bed, programs as Programs)));
+function newReport({ directory, runs, seconds }: TableOptions): TableReport {
+  mkdirSync(directory, { recursive: true });
+  const facts = { timestamp: new Date().toISOString(), commit: commit(), machine: machine() };
+  return { ...facts, syncsPerSecond: syncsPerSecond(directory), runs, seconds, versions: [], rows: [] };
 }
 
-async function reportOf(options: TableOptions, measure: (bed: TestBed) => Promise<Row[]>): Promise<TableReport> {
-  mkdirSync(options.directory, { recursive: true });
-  const ceilings = await measureCeilings(options.directory);
-  options.say(`ceilings: ${ceilingsText(ceilings)}`);
-  const rows = await measure(new TestBed(options, ceilings));
-  return { timestamp: new Date().toISOString(), commit: commit(), machine: machine(), ceilings, rows };
-}
-
-/** The rows that `--only` names. */
-function chosen<R extends { name: string }>({ only }: TableOptions, rows: readonly R[]): R[] {
+/** Returns the rows that `--only` names. */
+export function chosen<R extends { name: string }>({ only }: { only: string }, rows: readonly R[]): R[] {
+  const names = rows.map(({ name }) => name.toLowerCase());
   const parts = only.toLowerCase().split("|");
-  return rows.filter(({ name }) => parts.some((part) => name.toLowerCase().includes(part)));
+  return rows.filter((_, i) =>
+    parts.some((part) => (names.includes(part) ? names[i] === part : names[i].includes(part))),
+  );
 }
 
 /** Uses a new directory for each run. */
@@ -136,7 +158,6 @@ async function measured<T>(
     if (note) row.note = note;
   }
   row.median = median(row.runs);
-  options.say(line(row));
   return row;
 }
 
@@ -149,40 +170,22 @@ async function inDirectory<R>(options: TableOptions, work: (home: string) => Pro
   }
 }
 
-export function renderTable(report: TableReport): string {
-  const head = ["load", "median", "must", "aim", "", "note"];
-  const body = report.rows.map((row) => [
-    row.name,
-    `${format(row.median)} ${row.unit}`,
-    format(row.must),
-    format(row.aim),
-    verdict(row),
-    `${row.errors > 0 ? `${row.errors} ERRORS; ` : ""}${row.note ?? ""}`,
-  ]);
-  const widths = head.map((text, i) => Math.max(text.length, ...body.map((cells) => cells[i].length)));
-  const print = (cells: string[]): string =>
-    cells
-      .map((cell, i) => (i === 0 || i > 3 ? cell.padEnd(widths[i]) : cell.padStart(widths[i])))
-      .join("  ")
-      .trimEnd();
-  const { machine: m, ceilings: c } = report;
-  return [
-    `${m.cpus} × ${m.cpu}, ${m.memory_gb} GiB, Node ${m.node}; client and server on the same cores; 200-byte payloads; fsync before every answer unless said`,
-    `this machine's ceilings: ${ceilingsText(c)}`,
-    "",
-    print(head),
-    ...body.map(print),
-  ].join("\n");
+/** Describes the machine and the settings of a run. */
+export function conditions({ machine: m, syncsPerSecond, runs, seconds, versions }: TableReport): string {
+  const computer = `${m.cpus} × ${m.cpu}, ${m.memory_gb} GiB, ${format(syncsPerSecond)} disk syncs a second, Node ${m.node}`;
+  return `${computer}; \`--runs ${runs} --seconds ${seconds}\`${versions.map((version) => `; ${version}`).join("")}.`;
 }
 
-export function ceilingsText(c: Ceilings): string {
-  const trips = `HTTP/2 round trips ${c.http2RoundTripsPerSecond}/s in one thread · bare TCP round trips ${c.tcpRoundTripsPerSecond}/s between two`;
-  return `fdatasync ${c.fdatasyncPerSecond}/s · ${trips} · memory copy ${c.memoryCopyGbPerSecond} GB/s`;
+export function verdict({ more, median, must, aim, errors }: Row): string {
+  if (errors > 0) return "FAILED";
+  if (must === undefined || aim === undefined) return median < 1 ? "behind" : "not behind";
+  const meets = (bound: number): boolean => (more ? median >= bound : median <= bound);
+  return meets(aim) ? "aim reached" : meets(must) ? "must reached" : "FALLS SHORT";
 }
 
-export function verdict(row: Row): string {
-  const meets = (bound: number): boolean => (row.more ? row.median >= bound : row.median <= bound);
-  return meets(row.aim) ? "aim reached" : meets(row.must) ? "must reached" : "FALLS SHORT";
+export function productText({ name, unit, runs, error }: ProductResult): string {
+  if (error) return `${name} failed`;
+  return `${name} ${format(unit === "ms" ? median(runs) : Math.round(median(runs)))} ${unit}`;
 }
 
 /** Both reports side by side, row by row. */
@@ -211,9 +214,19 @@ export function saveReport(path: string, report: unknown): void {
   writeFileSync(path, `${JSON.stringify(report, null, 2)}\n`);
 }
 
-function line(row: Row): string {
-  return `${row.name}: ${format(row.median)} ${row.unit} (${row.runs.map(format).join(", ")}) must ${format(row.must)}, aim ${format(row.aim)}: ${verdict(row)}${row.errors > 0 ? `, ${row.errors} ERRORS` : ""}${row.note ? ` [${row.note}]` : ""}`;
+export function renderRow(row: Row): string {
+  const { runs, must, aim, errors, note, products = [] } = row;
+  const result = runs.length > 0 ? `${format(row.median)} ${row.unit} (${runs.map(format).join(", ")})` : "no result";
+  const limits = must === undefined || aim === undefined ? "" : `, must ${format(must)}, aim ${format(aim)}`;
+  const details = [
+    products.map(productText).join(", "),
+    ...products.map(({ name, error }) => error && `${name}: ${error}`),
+    errors > 0 && `errors: ${errors}`,
+    note,
+  ];
+  return [`${row.name}: ${result}${limits}: ${verdict(row)}`, ...details.filter(Boolean)].join("\n    ");
 }
+
 export function format(value: number): string {
   return value >= 1000 ? Math.round(value).toLocaleString("en-US") : String(value);
 }

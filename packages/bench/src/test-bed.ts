@@ -1,4 +1,3 @@
-import type { Ceilings } from "./ceilings.js";
 import { type Measured, payloadOf, type StreamLoad, streamLoad, type UnaryLoad, unaryLoad } from "./loads.js";
 import { fetchText, ServerProcess } from "./server-process.js";
 
@@ -9,7 +8,7 @@ export interface TableOptions {
   directory: string;
   runs: number;
   seconds: number;
-  /** Only rows whose name contains one of these texts, for example `cycle|bulk`. */
+  /** Only rows whose name contains one of these texts, for example `worker|100 KB`. A whole name means only that row. */
   only: string;
   say: (line: string) => void;
 }
@@ -52,10 +51,7 @@ const headers = {};
 /** Helpers for rows: servers with their directories, and loads. */
 export class TestBed {
   readonly ms: number;
-  constructor(
-    readonly options: TableOptions,
-    readonly ceilings: Ceilings,
-  ) {
+  constructor(readonly options: TableOptions) {
     this.ms = options.seconds * 1000;
   }
 
@@ -132,6 +128,11 @@ export function rate(m: Measured): Result {
 export async function series(url: string, ...names: string[]): Promise<number[]> {
   const { body } = await fetchText(`${url}/api/v1/metrics`);
   return names.map((name) => Number(new RegExp(`^${name} (\\S+)`, "m").exec(body)?.[1] ?? 0));
+}
+
+/** Resolves when the search index contains all entries. */
+export async function viewCalm(server: ServerProcess): Promise<void> {
+  while ((await series(server.url, "corvo_view_lag_entries"))[0] > 0) await wait(50);
 }
 
 export function median(values: readonly number[]): number {

@@ -13,8 +13,7 @@ import type { ThreadData } from "./thread.js";
 
 /**
  * Priority of the threads that write and read the view, so that requests come first if there is more work than cores. 0
- * is normal, 19 the lowest; 2 has two thirds of the weight of 0, which is enough to keep up (`npm run bench -- --only
- * "read view on"`: 67k jobs/s, at most 1.1 s behind).
+ * is normal, 19 the lowest; 2 has two thirds of the weight of 0, which is enough to keep up.
  */
 const niceness = 2;
 

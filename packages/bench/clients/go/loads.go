@@ -1,0 +1,119 @@
+// The loads of the benchmark's Go clients. This file is built together with one product's file, which supplies the
+// function connect. src/program.ts defines the commands, which arrive as lines of JSON.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// queue has the calls that differ between products. They end the process if they fail.
+type queue struct {
+	add        func()
+	addMany    func(jobs int)
+	work       func(slots int, handler func()) (stop func())
+	unfinished func() int
+	close      func()
+}
+
+type command struct {
+	Do, Queue, Payload       string
+	Concurrency, Batch, Jobs int
+	Ms                       float64
+	KeepRunning              bool
+}
+
+type answer struct {
+	Jobs int     `json:"jobs"`
+	Ms   float64 `json:"ms"`
+}
+
+var ctx = context.Background()
+
+func main() {
+	open := connect(os.Getenv("BENCH_SERVER"))
+	var q queue
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var c command
+		var a answer
+		check(input.Decode(&c))
+		switch c.Do {
+		case "open":
+			q = open(c.Queue, []byte(c.Payload))
+		case "enqueue":
+			a = enqueue(q, c)
+		case "work":
+			a = work(q, c)
+		case "count":
+			a.Jobs = q.unfinished()
+		case "close":
+			q.close()
+		default:
+			log.Fatalf("unknown command %q", c.Do)
+		}
+		check(json.NewEncoder(os.Stdout).Encode(a))
+	}
+}
+
+func enqueue(q queue, c command) answer {
+	var jobs atomic.Int64
+	var callers sync.WaitGroup
+	start := time.Now()
+	for range c.Concurrency {
+		callers.Go(func() {
+			for more := true; more; more = msSince(start) < c.Ms {
+				size := min(c.Batch, c.Jobs+c.Batch-int(jobs.Add(int64(c.Batch))))
+				if size <= 0 {
+					return
+				} else if c.Batch == 1 {
+					q.add()
+				} else {
+					q.addMany(size)
+				}
+			}
+		})
+	}
+	callers.Wait()
+	return answer{min(c.Jobs, int(jobs.Load())), msSince(start)}
+}
+
+func work(q queue, c command) answer {
+	var jobs atomic.Int64
+	started, handled := make(chan time.Time, 1), make(chan struct{})
+	stop := q.work(c.Concurrency, func() {
+		n := int(jobs.Add(1))
+		if n == 1 {
+			started <- time.Now()
+		}
+		if n == c.Jobs {
+			close(handled)
+		}
+	})
+	<-handled
+	for q.unfinished() > 0 {
+		time.Sleep(time.Millisecond)
+	}
+	ms := msSince(<-started)
+	if !c.KeepRunning {
+		stop()
+	}
+	return answer{int(jobs.Load()), ms}
+}
+
+func msSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}

@@ -1,0 +1,41 @@
+import asyncio
+import os
+import threading
+from concurrent.futures import Future
+
+import corvo
+from loads import serve
+
+URLS = os.environ["BENCH_SERVER"]
+client = corvo.connect_sync(URLS)
+
+
+class Queue:
+    def __init__(self, name, payload):
+        self.name, self.payload = name, payload
+
+    def add(self):
+        client.enqueue(self.name, self.payload)
+
+    def add_many(self, jobs):
+        client.enqueue_many([corvo.add(self.name, self.payload)] * jobs)
+
+    def work(self, slots, handler):
+        """The handler is a plain function, so it runs in threads, as it does in Dramatiq."""
+        stop = Future()
+
+        async def run():
+            jobs = [corvo.job(self.name)(handler)]
+            async with corvo.connect(URLS) as own, corvo.Worker(own, jobs, concurrency=slots):
+                await asyncio.wrap_future(stop)
+
+        thread = threading.Thread(target=asyncio.run, args=[run()])
+        thread.start()
+        return lambda: (stop.set_result(None), thread.join())
+
+    def unfinished(self):
+        info = client.queue(self.name)
+        return info.pending + info.active + info.retrying + info.dead
+
+
+serve(Queue)

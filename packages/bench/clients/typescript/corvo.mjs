@@ -1,0 +1,24 @@
+import { connect, Worker } from "@corvo/sdk";
+import { serve } from "./loads.mjs";
+
+// With every product, the producer and the worker have separate connections, as they would in separate processes.
+const options = { url: process.env.BENCH_SERVER };
+const [producer, consumer] = [connect(options), connect(options)];
+
+await serve((name) => ({
+  add: (payload) => producer.enqueue(name, payload),
+  addMany: (payloads) => producer.enqueueMany(payloads.map((payload) => ({ job: name, payload }))),
+  work(concurrency, handler) {
+    const worker = new Worker(consumer, { concurrency }).handle(name, handler);
+    const running = worker.run();
+    return () => {
+      worker.stop();
+      return running;
+    };
+  },
+  async unfinished() {
+    const { pending, active, retrying, dead } = await producer.queue(name);
+    return pending + active + retrying + dead;
+  },
+  close() {},
+}));

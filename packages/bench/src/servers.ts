@@ -1,0 +1,102 @@
+// Starts the servers of the comparison. Each has its default settings, except that it syncs every write to disk before
+// it acknowledges the write.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { leaderOf, startCluster } from "./cluster.js";
+import { freePort } from "./free-port.js";
+import type { Program } from "./program.js";
+import { ServerProcess } from "./server-process.js";
+import { viewCalm } from "./test-bed.js";
+
+export interface Server {
+  /** The address that clients get, or several addresses separated by commas. */
+  url: string;
+  version?: string;
+  /** Deletes a queue and its jobs. Without it, the client does so when it closes the queue. */
+  empty?(queue: string): Promise<unknown>;
+  stop(): Promise<unknown>;
+}
+
+export async function startCorvo(corvo: string, home: string, nodes: number): Promise<Server> {
+  const cluster = nodes > 1 ? await startCluster(corvo, home, []) : undefined;
+  const processes = cluster?.map(({ process }) => process) ?? [await ServerProcess.start(corvo, home)];
+  const indexed = () => Promise.all(processes.map(viewCalm));
+  return {
+    url: processes.map(({ url }) => url).join(","),
+    async empty(queue) {
+      // After a large write, the search index postpones its cleanup by a second, which would be in the next product's
+      // turn. After a small write, such as this deletion alone, it cleans up at once.
+      await indexed();
+      const { url } = cluster ? (await leaderOf(cluster)).process : processes[0];
+      const response = await fetch(`${url}/api/v1/queues/${queue}`, { method: "DELETE" });
+      const body = await response.text();
+      if (!response.ok) throw new Error(`the queue ${queue} was not deleted: ${body}`);
+      await indexed();
+    },
+    stop: () => Promise.all(processes.map((one) => one.stop("SIGKILL"))),
+  };
+}
+
+export async function startRedis({ command, version }: Program, home: string): Promise<Server> {
+  const port = await freePort();
+  // The append-only file makes snapshots unnecessary, so they are turned off.
+  const flags = `--port ${port} --bind 127.0.0.1 --save  --appendonly yes --appendfsync always`.split(" ");
+  const stop = await startUntil(command, [[...flags, "--dir", home]], /Ready to accept connections/);
+  const empty = async () => {
+    const socket = connect(port, "127.0.0.1");
+    socket.write("FLUSHALL\r\n");
+    const reply = String(await once(socket, "data").finally(() => socket.destroy()));
+    if (!reply.startsWith("+OK")) throw new Error(`Redis was not emptied: ${reply}`);
+  };
+  return { url: `127.0.0.1:${port}`, version, empty, stop };
+}
+
+export async function startNats({ command, version }: Program, home: string, nodes: number): Promise<Server> {
+  const firstPort = await freePort(2 * nodes);
+  const addresses = Array.from({ length: 2 * nodes }, (_, i) => `127.0.0.1:${firstPort + i}`);
+  const routes = addresses.splice(nodes);
+  const flags = addresses.map((listen, i) => {
+    const config = {
+      listen,
+      server_name: listen.replaceAll(".", "_"),
+      jetstream: { store_dir: join(home, `node-${i}`), sync_interval: "always" },
+      cluster: nodes > 1 ? { name: "bench", listen: routes[i], routes: routes.map((to) => `nats://${to}`) } : undefined,
+    };
+    const file = join(home, `node-${i}.conf`);
+    writeFileSync(file, JSON.stringify(config, null, 2));
+    return ["--config", file];
+  });
+  const stop = await startUntil(command, flags, nodes > 1 ? /new metadata leader/ : /Server is ready/);
+  return { url: addresses.join(","), version, stop };
+}
+
+/** Starts a process for each list of flags, and waits until one logs `ready`. Returns a function that stops them. */
+async function startUntil(command: string, flags: string[][], ready: RegExp): Promise<() => Promise<unknown>> {
+  const children = flags.map((args) => spawn(command, args));
+  const exits = children.map((child) => once(child, "close"));
+  const stop = () => {
+    for (const child of children) child.kill("SIGKILL");
+    return Promise.allSettled(exits);
+  };
+  const timer = setTimeout(stop, 60_000);
+  let log = "";
+  try {
+    await new Promise<void>((resolve, reject) => {
+      for (const output of children.flatMap(({ stdout, stderr }) => [stdout, stderr]))
+        output.on("data", (chunk: Buffer) => {
+          if (ready.test(log + chunk)) resolve();
+          log = (log + chunk).slice(-1000);
+        });
+      Promise.race(exits).then(() => reject(new Error(`${command} did not start:\n${log}`)), reject);
+    });
+    return stop;
+  } catch (error) {
+    await stop();
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
