@@ -14,7 +14,6 @@ import {
   AgentConfigReader,
   AgentStateTag,
   EnqueueRequestReader,
-  EnqueueRequestTag,
   FetchBatchJobTag,
   FetchBatchRequestReader,
   FetchBatchResponseTag,
@@ -267,47 +266,15 @@ function writeLeased(s: State, row: number, shift: number): void {
   putJobIdField(w, FetchBatchJobTag.jobId + shift, jobs.createdMs(row), jobs.seq(row));
   const name = nameBytesFor(s.tenant, queue);
   putRange(w, FetchBatchJobTag.queue + shift, name, 0, name.length);
-  const plainEnd = beforeJitter(memory, start, end);
-  const payload = onlyPayload(memory, start, plainEnd);
-  const r = payload === -1 ? request.read(memory, start, end) : undefined;
-  const payloadStart = r === undefined ? payload : r.payloadJsonStart;
-  const payloadEnd = r === undefined ? plainEnd : r.payloadJsonEnd;
-  if (payloadEnd === payloadStart) putText(w, FetchBatchJobTag.payloadJson + shift, "{}");
-  else putRange(w, FetchBatchJobTag.payloadJson + shift, memory, payloadStart, payloadEnd);
+  const r = request.read(memory, start, end);
+  if (r.payloadJsonEnd === r.payloadJsonStart) putText(w, FetchBatchJobTag.payloadJson + shift, "{}");
+  else putRange(w, FetchBatchJobTag.payloadJson + shift, memory, r.payloadJsonStart, r.payloadJsonEnd);
   putUint32(w, FetchBatchJobTag.attempt + shift, jobs.attempt(row));
   if (jobs.maxRetries(row) !== 0) putInt32(w, FetchBatchJobTag.maxRetries + shift, jobs.maxRetries(row));
   putUint32(w, FetchBatchJobTag.leaseDuration + shift, jobs.leaseMs(row) / 1000);
   const stored = writeStored(s, row, shift);
-  if (r !== undefined) writeRest(s, r, stored, shift);
+  writeRest(s, r, stored, shift);
   putUint64(w, FetchBatchJobTag.fence, jobs.fence(row));
-}
-
-/** The tag and the length of `retry_backoff` with the value that the SDKs send by default. */
-const jitterLength = "equal_jitter".length;
-const jitterTag = [(EnqueueRequestTag.retryBackoff & 127) | 128, EnqueueRequestTag.retryBackoff >>> 7];
-
-/** End of the request without such a last field. A fetch does not return it, so it need not be read. */
-function beforeJitter(memory: Uint8Array, start: number, end: number): number {
-  const at = end - jitterLength - 3;
-  const isJitter = memory[at] === jitterTag[0] && memory[at + 1] === jitterTag[1] && memory[at + 2] === jitterLength;
-  return at > start && isJitter ? at : end;
-}
-
-/**
- * Start of the payload, if the request contains only queue and payload, as most do; the payload extends to the end. -1:
- * the request must be read field by field.
- */
-function onlyPayload(memory: Uint8Array, start: number, end: number): number {
-  if (memory[start] !== EnqueueRequestTag.queue || memory[start + 1] > 127) return -1;
-  let at = start + 2 + memory[start + 1];
-  if (at >= end || memory[at++] !== EnqueueRequestTag.payloadJson) return -1;
-  let length = 0;
-  for (let shift = 0; shift < 28; shift += 7) {
-    const b = memory[at++];
-    length |= (b & 127) << shift;
-    if (b < 128) return at + length === end ? at : -1;
-  }
-  return -1;
 }
 
 /** Writes fields that few requests have. */
