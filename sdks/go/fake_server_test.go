@@ -32,8 +32,8 @@ type fakeServer struct {
 }
 
 func (s fakeServer) respond(ctx context.Context, f *frame) (*frameAnswer, error) {
-	if f.RequestId == 0 { // opens a stream
-		return new(frameAnswer), nil
+	if f.RequestId == 0 || f.CancelFetch != "" { // opens a stream, or follows a worker's last poll
+		return &frameAnswer{RequestId: f.RequestId}, nil
 	}
 	answer := s.answer(f)
 	if answer == nil {

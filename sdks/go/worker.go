@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// lastPollTime is how long a stopping worker waits for a long poll, whose response may already be on its way.
-	lastPollTime = 250 * time.Millisecond
 	// graceTime is how long handlers have to store a last checkpoint after the shutdown has cancelled them.
 	graceTime = 2 * time.Second
 	// lastReleaseTime is how long the worker then tries to release the jobs of handlers that still run.
@@ -149,7 +147,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		w.abort(contextError(w.client.life))
 	}
 	w.stop()
-	defer time.AfterFunc(lastPollTime, endPolls).Stop()
+	endPolls()
 	w.drain()
 	end()
 	w.mu.Lock()

@@ -164,7 +164,9 @@ func (w *Worker) nextPoll() *frame {
 func (w *Worker) longPoll(ctx context.Context, f *frame) {
 	for f != nil {
 		response, err := w.deliver(ctx, f)
-		if err != nil {
+		if err != nil && w.stopping.Err() != nil {
+			w.cancelFetch(f)
+		} else if err != nil {
 			w.abort(err)
 		}
 		w.take(f, response.GetJobs())
@@ -178,6 +180,15 @@ func (w *Worker) longPoll(ctx context.Context, f *frame) {
 		}
 		w.mu.Unlock()
 	}
+}
+
+// cancelFetch returns the jobs that the server may have leased to a long poll whose response was not read.
+func (w *Worker) cancelFetch(poll *frame) {
+	ctx, cancel := context.WithTimeout(w.values, lastReleaseTime)
+	defer cancel()
+	f := newFrame()
+	f.CancelFetch = poll.RetryId
+	_, _ = w.client.exchange(ctx, f) // without a server, their leases expire
 }
 
 // sendAcks sends a frame with acknowledgements and perhaps a fetch. If it is rejected for its size or content, it is

@@ -61,3 +61,30 @@ test("a burst is spread over the waiting workers, and a retried fetch gets its s
   expect(responses.map(({ jobs }) => jobs.length)).toEqual([3, 3, 3, 1]);
   expect((await open().ask(frame)).jobs).toEqual(responses[0].jobs);
 });
+
+test("cancelling a fetch gives its jobs back in their order, with their attempts", async () => {
+  const ids = await add("cancelled", 1, 1, 1, 1);
+  const { jobs } = await open().ask({ retryId: "granted", queues: ["cancelled"], fetchCount: 3 });
+  await server.rpc.worker.ack({ jobId: ids[1], fence: jobs[1].fence });
+  await open().ask({ cancelFetch: "granted" });
+  const again = await take("cancelled", undefined);
+  expect(again).toMatchObject([0, 2, 3].map((i) => ({ jobId: ids[i], attempt: 1, releases: 0 })));
+  // The new leases belong to another fetch.
+  await open().ask({ cancelFetch: "granted" });
+  expect(await server.rest.job(ids[0])).toMatchObject({ state: "active" });
+});
+
+test("a cancelled fetch that still waits, or arrives late, leaves new jobs to other workers", async () => {
+  const frame = { queues: ["left"], fetchCount: 1, waitMs: 60_000 };
+  const waiting = open().ask({ ...frame, retryId: "waiting" });
+  await server.whenFetchesWait(1);
+  const other = take("left", undefined);
+  await server.whenFetchesWait(2);
+  for (const cancelFetch of ["waiting", "late"]) await open().ask({ cancelFetch });
+  const rejected = { jobs: [], frameError: { reason: "REQUEST_ID_REUSED" } };
+  expect(await open().ask({ ...frame, retryId: "late" })).toMatchObject(rejected);
+  const [jobId] = await add("left", 1);
+  expect(await waiting).toMatchObject(rejected);
+  await server.advance(1);
+  expect(await other).toMatchObject([{ jobId, attempt: 1 }]);
+});

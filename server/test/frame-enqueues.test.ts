@@ -32,6 +32,7 @@ test("a key that may only enqueue can use the stream for that and for nothing el
   const added = await stream.ask({ enqueues: [{ queue: "produced" }] });
   expect([added.enqueueOutcomes, String(added.logIndex)]).toEqual([[PENDING], await logIndex()]);
   await expect(stream.ask({ queues: ["produced"], fetchCount: 1 })).rejects.toThrow(/fetch:write is needed/);
+  await expect(open(key).ask({ cancelFetch: "other" })).rejects.toThrow(/fetch:write is needed/);
   await expect(open(key).ask({ acks: [{ jobId: added.enqueuedJobIds[0] }] })).rejects.toThrow(/ack:write is needed/);
 });
 
@@ -121,4 +122,34 @@ test("a single frame is served when there is no room for another stream", async 
     body: JSON.stringify({ enqueues: [{ queue: "single" }] }),
   });
   expect(await response.json()).toMatchObject({ enqueueOutcomes: ["ENQUEUE_OUTCOME_PENDING"] });
+});
+
+test("a fetch can be cancelled only from its namespace, and only for queues in the key's scope", async () => {
+  const { enqueuedJobIds } = await open(admin).ask({ enqueues: [{ queue: "guarded" }] });
+  await open(admin).ask({ retryId: "guarded", queues: ["guarded"], fetchCount: 1 });
+  for (const limit of [{ queue_scope: "mail.*" }, { namespace: "acme" }])
+    await open(as(await newKey({ name: "stranger", role: "worker", ...limit }))).ask({ cancelFetch: "guarded" });
+  expect((await call("GET", `/jobs/${enqueuedJobIds[0]}`, undefined, admin)).json).toMatchObject({
+    state: "active",
+  });
+});
+
+test("a repeated idempotency key gets its job although the queue is full or its relations are gone", async () => {
+  const { worker } = auth.server.rpc;
+  const options = { headers: admin };
+  await call("POST", "/queues/repeated/depth", { max: 3 }, admin);
+  const batchId: string = (await call("POST", "/batch", {}, admin)).json.batch_id;
+  const { jobId: gone } = await worker.enqueue({ queue: "gone" }, options);
+  const jobs = [{}, { batchId }, { dependsOn: [gone] }].map((more, i) => ({
+    queue: "repeated",
+    idempotencyKey: `key-${i}`,
+    ...more,
+  }));
+  // The second copy of a job in the same request needs no room either.
+  const jobIds = (await worker.enqueueBatch({ jobs: [...jobs, jobs[0]] }, options)).jobIds.slice(0, 3);
+  await call("POST", `/batch/${batchId}/seal`, {}, admin);
+  await call("DELETE", `/jobs/${gone}`, undefined, admin);
+  expect((await worker.enqueueBatch({ jobs }, options)).jobIds).toEqual(jobIds);
+  expect((await open(admin).ask({ enqueues: jobs })).enqueuedJobIds).toEqual(jobIds);
+  for (const [i, job] of jobs.entries()) expect((await worker.enqueue(job, options)).jobId).toBe(jobIds[i]);
 });

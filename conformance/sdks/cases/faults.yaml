@@ -106,6 +106,29 @@
       gives: { state: completed, result: 1, attempt: 1 }
       eventually: true
 
+# The job is leased to the worker's long poll, but the response never arrives. The first job ends a poll that may be a plain
+# call, so that the second poll uses a stream where the SDK has streams.
+- name: a job that is leased to a stopping worker goes back with its attempt
+  steps:
+    - work: { worker: =w, options: { concurrency: 2, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q, echo: true }] }
+    - enqueue: { queue: =q, payload: {}, options: { delayMs: 1000 } }
+      as: warm
+    - enqueue: { queue: =q, payload: {}, options: { delayMs: 2000, maxAttempts: 1 } }
+      as: job
+    - pause: 300
+    - advance: 1000
+    - finished: { id: $warm.id }
+    - pause: 300
+    - net: { halfOpen: true }
+    - advance: 1000
+    - renewed: { id: $job.id, forMs: 60000 }
+    - stop: { worker: =w }
+    - stored: { queue: =q }
+    - net: {}
+    - event: { event: stopped, worker: =w }
+    - job: { id: $job.id }
+      gives: { state: pending, attempt: 0 }
+
 # The job that becomes due is the next answer of the server. A worker's first long poll may be a plain call, so another
 # job ends that poll after the stream has had time to open.
 - name: a worker does not take an answer that comes twice for the next one

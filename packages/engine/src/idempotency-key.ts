@@ -2,6 +2,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
 import { textOf } from "./state/command.js";
+import { tenantOfQueue } from "./state/resolve.js";
 import { writtenNameFor } from "./state/shown-names.js";
 import type { State } from "./state/state.js";
 import { tenantOf } from "./state/tenant.js";
@@ -19,10 +20,10 @@ const keepMs = 86_400_000;
 /** Stands in place of the serial of a queue. */
 const ofNamespace = (namespace: number): number => -1 - namespace;
 
-/** The lock that holds the key of the tenant's request. -1: it has no key, or the key is free. */
+/** The lock that holds the key of a request, in the namespace of its queue. -1: it has no key, or the key is free. */
 export function heldIdempotencyKey(s: State, r: EnqueueRequestReader): number {
   if (r.idempotencyKeyEnd === r.idempotencyKeyStart) return -1;
-  const { namespace } = s.tenant;
+  const { namespace } = s.tenant.allNamespaces ? tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) : s.tenant;
   const lock = held(s, namespace, keyOf(r));
   return lock !== -1 ? lock : held(s, namespace, keyInQueue(s, namespace, r));
 }

@@ -68,10 +68,12 @@ export class LongPolls {
         if (queues.length > 1) this.passOn(queues);
         else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // it may have begun a throttle
       };
-      this.attempt(share === undefined ? own : withCount(own, share), queues, mayBeRepeated, {
-        answer,
-        refused: reply.refused,
-      });
+      const refused: Reply["refused"] = (refusal) => {
+        reply.refused(refusal);
+        // Its worker has cancelled this fetch, so the jobs for which it was woken go to the next one.
+        if (refusal.reason === "REQUEST_ID_REUSED") this.passOn(queues);
+      };
+      this.attempt(share === undefined ? own : withCount(own, share), queues, mayBeRepeated, { answer, refused });
     };
     const sleep = (last: boolean): void => {
       const leftMs = untilMs - this.clock.monotonicMs();

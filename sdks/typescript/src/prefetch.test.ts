@@ -52,6 +52,7 @@ test("during a backlog one frame acknowledges and fetches, and only a frame with
       [1, 1, 1, 0],
       [1, 1, 1, 0],
       [0, 1, 1, 20_000],
+      [0, 0, undefined, 0], // cancels the long poll at the stop
     ],
   );
 });

@@ -16,8 +16,8 @@ const acksPerFrame = 2_000;
 /** In UTF-16 units. Even at three bytes each, a frame stays below the 1 MiB that nginx accepts by default. */
 const textPerFrame = 256 * 1024;
 const fetchCountMax = 10_000;
-/** How long a worker that stops lets its long poll return, so that jobs which were just granted are released and not left to their leases. */
-const lastResponseMs = 250;
+/** How long a worker that stops waits for the server to confirm that its long poll is cancelled. */
+const cancelFetchMs = 2_000;
 /**
  * No heartbeat renews the leases of a response that was lost, so at least this many tries of a fetch fit into a lease: after a leader change,
  * several may fail before one reaches the leader. With the default lease, that is the largest back-off.
@@ -77,12 +77,8 @@ export class WorkLoop {
     if (!this.isStopping) await new Promise((resolve) => this.stopped.signal.addEventListener("abort", resolve));
     this.state = "draining";
     const polls = [...this.frames].filter(([frame]) => !frame.request.acks);
-    const timer = setTimeout(() => {
-      for (const [frame] of polls) frame.cancel();
-    }, lastResponseMs);
-    await Promise.all(polls.map(([, exchange]) => exchange));
-    clearTimeout(timer);
-    await this.deliveries.finish();
+    for (const [frame] of polls) frame.cancel();
+    await Promise.all([this.deliveries.finish(), ...polls.map(([, exchange]) => exchange)]);
     this.state = "ended";
     this.ended.abort();
     for (const frame of this.frames.keys()) frame.cancel();
@@ -202,6 +198,7 @@ export class WorkLoop {
         let { jobs } = response;
         if (failures > 0 && performance.now() - sentMs > (o.leaseSeconds * 1000) / 3)
           jobs = await keeper.confirmed(jobs, signal);
+        if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
         this.deliveries.take(jobs);
         this.settle(acks, response);
@@ -221,7 +218,16 @@ export class WorkLoop {
         await this.backOff(acks.length > 0 ? "ack" : "fetch", error, failures, freeSlots !== undefined, signal);
       }
     }
+    if (acks.length === 0 && !client.closed) await this.cancelFetch(frame);
     return undefined;
+  }
+
+  /** The server may have leased jobs to a long poll whose response was not read. This returns them to their queues. */
+  private async cancelFetch(poll: Frame): Promise<void> {
+    const frame = new Frame({ cancelFetch: poll.request.retryId });
+    const timer = setTimeout(() => frame.cancel(), cancelFetchMs);
+    await frame.send(this.w.client.routes).catch(() => {}); // without a server, their leases expire
+    clearTimeout(timer);
   }
 
   private backOff(during: "ack" | "fetch", error: CorvoError, failures: number, fetches: boolean, signal: AbortSignal) {

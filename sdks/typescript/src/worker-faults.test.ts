@@ -90,16 +90,18 @@ test("a fetch without an answer is tried twelve times within a lease, however lo
   expect(events.of("connection_lost")[0].retryInMs).toBeLessThanOrEqual(250);
 });
 
-test("jobs that arrive while the worker stops are released", async () => {
+test("a worker that stops cancels its long poll, and starts no job of a late response", async () => {
   const asked = gate();
   const answer = gate();
+  const ids: string[] = [];
   const server: FakeServer = {
-    async frame() {
+    async frame({ retryId, cancelFetch }) {
+      ids.push(cancelFetch || retryId);
+      if (cancelFetch) return {};
       asked.open();
       await answer.promise;
       return { jobs: [leased(1), leased(2)] };
     },
-    worker: { release: () => ({}) },
   };
   const { worker, events } = make(server);
   worker.handle("q", () => {});
@@ -108,7 +110,8 @@ test("jobs that arrive while the worker stops are released", async () => {
   worker.stop();
   answer.open();
   await run;
-  expect(events.all.map(({ type }) => type)).toEqual(["released", "released"]);
+  expect(ids).toEqual([ids[0], ids[0]]);
+  expect(events.all).toEqual([]);
 });
 
 test("leases are renewed at a third of their length, with their fences, until the job is acknowledged", async () => {

@@ -43,13 +43,17 @@ const counters = new Map<DescField, Count>([
   [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],
   [pb.LifecycleStreamRequestSchema.field.fetchCount, counter(fast.LifecycleStreamRequestReader, (r) => r.fetchCount)],
+  [
+    pb.LifecycleStreamRequestSchema.field.cancelFetch,
+    counter(fast.LifecycleStreamRequestReader, (r) => r.cancelFetchEnd - r.cancelFetchStart),
+  ],
   [codeq.CreateTasksRequestSchema.field.tasks, decoding(codeq.CreateTasksRequestSchema, (r) => r.tasks.length)],
   [codeq.ClaimTasksRequestSchema.field.count, decoding(codeq.ClaimTasksRequestSchema, (r) => r.count)],
   [codeq.SubmitResultsRequestSchema.field.results, decoding(codeq.SubmitResultsRequestSchema, (r) => r.results.length)],
 ]);
 
 /**
- * Reads the number of items of a list, or the value of a number field. It uses the readers of the handlers: with
+ * Reads the length of a list or a text, or the value of a number field. It uses the readers of the handlers: with
  * another parser, a request could mean one thing to authorization and another to its handler.
  */
 export function countOf(field: DescField): Count {

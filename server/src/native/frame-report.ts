@@ -77,8 +77,9 @@ export class FrameReport {
     this.waitMs = frame.waitMs;
     this.fetches = frame.fetchCount > 0;
     this.enqueues = frame.enqueuesCount;
-    this.fetchOnly = this.fetches && frame.acksCount === 0 && frame.enqueuesCount === 0;
-    this.hasWork = this.fetches || frame.acksCount > 0 || frame.enqueuesCount > 0;
+    const writes = frame.acksCount > 0 || frame.enqueuesCount > 0 || frame.cancelFetchEnd > frame.cancelFetchStart;
+    this.fetchOnly = this.fetches && !writes;
+    this.hasWork = this.fetches || writes;
   }
 
   /** ID of the frame within its stream. */

@@ -1,7 +1,6 @@
 import type { AddressInfo } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { repeat, scanJsonValue } from "@corvo/protocol";
 import {
   type Authenticate,
@@ -174,7 +173,6 @@ function restHandler(groups: Groups, routes: readonly Route[], shared: Shared): 
     redundant: redundantFields,
     scanJson: scanJsonValue,
     strict: options.strictRequests,
-    destructive: [AdminService.method.purgeJobs, QueueService.method.clearQueue, QueueService.method.destroyQueue],
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
     payloadBytesMax: options.payloadBytesMax,
     seen: (principal) => groups[namespaces.shardOfCaller(principal)].replica.engine.appliedIndex,

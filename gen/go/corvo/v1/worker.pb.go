@@ -2892,7 +2892,11 @@ type LifecycleStreamRequest struct {
 	// Idempotency key of the frame, up to 128 bytes, remembered for an hour. The same frame can be sent again, also on
 	// another stream: it takes effect once and gets the first response, with those of its leases that still
 	// exist. `request_id` is part of the content: send it unchanged. Empty: none.
-	RetryId       string `protobuf:"bytes,110,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
+	RetryId string `protobuf:"bytes,110,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
+	// The `retry_id` of an earlier frame with a fetch whose response the worker will not read, usually because it is
+	// shutting down. Jobs that this fetch has leased return to their queues without losing an attempt. If it has leased
+	// none yet, it never will. Empty: none.
+	CancelFetch   string `protobuf:"bytes,111,opt,name=cancel_fetch,json=cancelFetch,proto3" json:"cancel_fetch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3000,6 +3004,13 @@ func (x *LifecycleStreamRequest) GetFreeSlots() uint32 {
 func (x *LifecycleStreamRequest) GetRetryId() string {
 	if x != nil {
 		return x.RetryId
+	}
+	return ""
+}
+
+func (x *LifecycleStreamRequest) GetCancelFetch() string {
+	if x != nil {
+		return x.CancelFetch
 	}
 	return ""
 }
@@ -5336,7 +5347,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xcb\x03\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xf7\x03\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -5351,7 +5362,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\await_ms\x18d \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06waitMs\x12\"\n" +
 	"\n" +
 	"free_slots\x18e \x01(\rH\x00R\tfreeSlots\x88\x01\x01\x12\"\n" +
-	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId\x12*\n" +
+	"\fcancel_fetch\x18o \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\vcancelFetch:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slots\"\xcd\v\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +

@@ -537,6 +537,7 @@ class LifecycleStreamRequest(_message.Message):
     WAIT_MS_FIELD_NUMBER: _ClassVar[int]
     FREE_SLOTS_FIELD_NUMBER: _ClassVar[int]
     RETRY_ID_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_FETCH_FIELD_NUMBER: _ClassVar[int]
     request_id: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     worker_id: str
@@ -548,7 +549,8 @@ class LifecycleStreamRequest(_message.Message):
     wait_ms: int
     free_slots: int
     retry_id: str
-    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ...) -> None: ...
+    cancel_fetch: str
+    def __init__(self, request_id: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., lease_duration: _Optional[int] = ..., fetch_count: _Optional[int] = ..., acks: _Optional[_Iterable[_Union[AckBatchItem, _Mapping]]] = ..., enqueues: _Optional[_Iterable[_Union[LifecycleEnqueueItem, _Mapping]]] = ..., wait_ms: _Optional[int] = ..., free_slots: _Optional[int] = ..., retry_id: _Optional[str] = ..., cancel_fetch: _Optional[str] = ...) -> None: ...
 
 class LifecycleEnqueueItem(_message.Message):
     __slots__ = ()

@@ -4,13 +4,12 @@ import { ReplayJobRequestReader } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { archivedRecords, checkpointIn, liveRecords } from "../agent/iterations.js";
-import { depthRefusal } from "../queue/depth.js";
 import { record } from "../state/archive-record.js";
 import { type Command, putJobIdField } from "../state/command.js";
 import { jobNotFound, namedJob } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { checkpointOf } from "../worker/acknowledge.js";
-import { insert, noMemoryFor, priorityName } from "../worker/enqueue.js";
+import { insert, noRoomFor, priorityName } from "../worker/enqueue.js";
 
 const reader = new ReplayJobRequestReader();
 const original = new EnqueueRequestReader();
@@ -55,7 +54,7 @@ export function replay(s: State, c: Command): Refusal | undefined {
   if (q.tagsJsonEnd > q.tagsJsonStart) putRange(w, EnqueueRequestTag.tagsJson, bytes, q.tagsJsonStart, q.tagsJsonEnd);
   if (checkpoint.length > 0) putRange(w, EnqueueRequestTag.checkpointJson, checkpoint, 0, checkpoint.length);
   const added = fresh.read(w.buf, 0, w.pos);
-  const full = (s.depthLimits > 0 ? depthRefusal(s, added) : undefined) ?? noMemoryFor(s, added);
+  const full = noRoomFor(s, added);
   if (full !== undefined) return full;
   const inserted = insert(s, added);
   if (isRefusal(inserted)) return inserted;

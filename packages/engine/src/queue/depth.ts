@@ -77,11 +77,17 @@ export class DepthQuota {
   private readonly taken = new Map<Queue, number>();
   private readonly keys = new Set<string>();
   private readonly ids = new Set<string>();
+  private readonly idempotencyKeys = new Set<string>();
 
-  /** Why there is no room for this job. `known`: its request ID has a remembered response. */
-  refusal(s: State, r: EnqueueRequestReader, known: boolean): Refusal | undefined {
+  /** Why there is no room for this job. */
+  refusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
     const queue = findQueue(s, r.buf, r.queueStart, r.queueEnd);
-    if (known || queue === undefined || queue.depthMax === 0) return undefined;
+    if (queue === undefined || queue.depthMax === 0) return undefined;
+    if (r.idempotencyKeyEnd > r.idempotencyKeyStart) {
+      const inQueue = `${queue.serial} ${textOf(r.buf, r.idempotencyKeyStart, r.idempotencyKeyEnd)}`;
+      if (this.idempotencyKeys.has(inQueue)) return undefined;
+      this.idempotencyKeys.add(inQueue);
+    }
     const id = textOf(r.buf, r.requestIdStart, r.requestIdEnd);
     const key = textOf(r.buf, r.uniqueKeyStart, r.uniqueKeyEnd);
     const lock = `${queue.serial} ${key}`;

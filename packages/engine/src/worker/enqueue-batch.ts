@@ -10,6 +10,7 @@ import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { isRefusal, limits, type Refusal, refuse } from "@corvo/protocol";
 import { addBatch, BatchFlag, callbackRefusal, completeWhenDone } from "../batch/batch.js";
 import { relationsRefusal } from "../batch/join.js";
+import { heldIdempotencyKey } from "../idempotency-key.js";
 import { DepthQuota } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup, textOf } from "../state/command.js";
 import { findQueue, queueQuota, tenantOfQueue } from "../state/resolve.js";
@@ -127,14 +128,14 @@ function itemRefusal(s: State, seen: SeenItems, found: number): Refusal | undefi
   const { buf } = item;
   if (item.hasAgent) agent.read(buf, item.agentStart, item.agentEnd);
   if (item.hasScheduledAt) timestamp.read(buf, item.scheduledAtStart, item.scheduledAtEnd);
-  // An item with a remembered response gets it again, whatever has happened to its relations.
-  const known = found > 0;
+  // A repeated item gets its first job again, whatever has happened to its relations and its queue.
+  if (found > 0 || heldIdempotencyKey(s, item) !== -1) return checkItem(s, item) ?? checkRequestId(found, seen.ids);
   return (
     checkItem(s, item) ??
-    (known ? undefined : relationsRefusal(s, item)) ??
+    relationsRefusal(s, item) ??
     checkRequestId(found, seen.ids) ??
-    (s.depthLimits > 0 ? seen.depth.refusal(s, item, known) : undefined) ??
-    (known ? undefined : noMemoryFor(s, item)) ??
+    (s.depthLimits > 0 ? seen.depth.refusal(s, item) : undefined) ??
+    noMemoryFor(s, item) ??
     newQueueRefusal(s, seen.queues)
   );
 }

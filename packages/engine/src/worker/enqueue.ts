@@ -38,7 +38,7 @@ export interface Inserted {
 
 export function enqueue(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
-  const full = (s.depthLimits > 0 ? depthRefusal(s, r) : undefined) ?? noMemoryFor(s, r);
+  const full = noRoomFor(s, r);
   if (full !== undefined) return full;
   const inserted = insert(s, r);
   if ("refused" in inserted) return inserted;
@@ -51,6 +51,12 @@ export function enqueue(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
+/** Why a client's job does not fit in its queue or in memory. A repeated idempotency key adds nothing, so it needs no room. */
+export function noRoomFor(s: State, r: EnqueueRequestReader): Refusal | undefined {
+  const full = (s.depthLimits > 0 ? depthRefusal(s, r) : undefined) ?? noMemoryFor(s, r);
+  return full !== undefined && heldIdempotencyKey(s, r) === -1 ? full : undefined;
+}
+
 /** Why there is no memory for this job. */
 export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefined {
   if (s.freeBytes === Infinity) return undefined;
@@ -59,7 +65,8 @@ export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefi
 
 /**
  * Adds one job, for the namespace of its queue. Refusals, in order: a queue that the tenant cannot have; others that it cannot join (see
- * `relationsRefusal`); too many queues. Then: a key that is held makes it a duplicate; with `scheduled_at` or `delay_ms` it waits for that
+ * `relationsRefusal`); too many queues. A repeated idempotency key gets its first job despite the last two.
+ * Then: a unique key that is held makes it a duplicate; with `scheduled_at` or `delay_ms` it waits for that
  * time; else it is pending.
  */
 export function insert(s: State, r: EnqueueRequestReader): Inserted | Refusal {
@@ -90,11 +97,11 @@ function add(s: State, r: EnqueueRequestReader, isChecked: boolean): Inserted | 
   if (refusal !== undefined) return refusal;
   const dueMs = dueOf(s, r);
   if (r.hasAgent) agent.read(buf, r.agentStart, r.agentEnd);
+  const again = heldIdempotencyKey(s, r);
+  if (again !== -1) return holderOf(s, again);
   const joins = hasRelations(s, r);
   const no = joins && !isChecked ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
-  const again = heldIdempotencyKey(s, r);
-  if (again !== -1) return holderOf(s, again);
   const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd, isChecked);
   if ("refused" in queue) return queue;
   if (s.tenant.namespace === unknownNamespace) s.tenant = tenantOf(queue.namespace);

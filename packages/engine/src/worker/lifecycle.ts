@@ -7,14 +7,14 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, limits, putFrameError, type Refusal, refuse } from "@corvo/protocol";
 import { dependenciesUnknown, parentRefusal } from "../batch/dependencies.js";
-import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup } from "../state/command.js";
 import { isWorkSpent } from "../state/command-work.js";
 import type { State } from "../state/state.js";
 import { runContinuations } from "../transitions/run-continuations.js";
 import { ackItem } from "./ack-batch.js";
 import { AckOutcome, accepted, outcomeOf } from "./acknowledge.js";
-import { badMessage, EnqueueOutcome, type Inserted, insert, noMemoryFor } from "./enqueue.js";
+import { cancelFetch } from "./cancel-fetch.js";
+import { badMessage, EnqueueOutcome, type Inserted, insert, noRoomFor } from "./enqueue.js";
 import { checkFetcher, grant, overBudget, writeLeasedItem } from "./fetch.js";
 import { ItemKeys, reused } from "./request-ids.js";
 
@@ -46,6 +46,8 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
     error ||= `${part}: ${refusal.message}`;
     if (s.answering && tag !== undefined) putFrameError(w, tag, refusal);
   };
+
+  if (r.cancelFetchEnd > r.cancelFetchStart) cancelFetch(s, r);
 
   let acked = 0;
   let i = 0;
@@ -134,7 +136,7 @@ function enqueueItem(s: State, buf: Uint8Array, start: number, end: number): Ins
     const known = again ? ItemKeys.find(s, item) : 0;
     if (known > 0) return ItemKeys.recall();
     if (known < 0) return reused();
-    const full = (s.depthLimits > 0 ? depthRefusal(s, item) : undefined) ?? noMemoryFor(s, item);
+    const full = noRoomFor(s, item);
     if (full !== undefined) return full;
     const inserted = insert(s, item);
     if (again && !("refused" in inserted)) ItemKeys.keep(s, item, inserted);

@@ -51,10 +51,16 @@ function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit 
   return change;
 }
 
-function sendBack(s: State, row: number, change: DocumentEdit, { delayMs, countAttempt }: ReleaseRequestReader): Queue {
+/** Ends the lease of an active job, and puts the job back in its queue. */
+export function sendBack(
+  s: State,
+  row: number,
+  change: DocumentEdit | undefined,
+  { delayMs, countAttempt }: Pick<ReleaseRequestReader, "delayMs" | "countAttempt">,
+): Queue {
   const { jobs } = s;
   const queue = leave(s, row);
-  changeDocument(s, row, change);
+  if (change) changeDocument(s, row, change);
   if (!countAttempt) jobs.setAttempt(row, jobs.attempt(row) - 1);
   assign(s, row, 0);
   jobs.setDueMs(row, delayMs > 0 ? s.logTimeMs + Math.min(delayMs, limits.delayMsMax) : 0);

@@ -14,6 +14,9 @@ import { textBytes, writeFetchResponse, writeLeasedItem } from "./fetch.js";
 const header = { jobs: 0, jobsAt: 4, firstFence: 8, bytes: 16 } as const;
 const seqBytes = 8;
 
+/** The stored form of a response without jobs or other fields. */
+export const emptyFetch = new Uint8Array(header.bytes);
+
 let scratch = new DataView(new ArrayBuffer(4096));
 
 /** Returns the stored form of the response that the current command has just written. It is valid until the next call. */

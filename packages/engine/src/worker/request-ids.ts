@@ -74,6 +74,20 @@ export function rememberedAnswer(
   return entry !== -1 && s.remembered.sameHash(entry, hash, 0) ? s.remembered.answer(entry) : undefined;
 }
 
+const noRequestHash = new Uint8Array(requestHashBytes);
+
+/** Returns the entry of the tenant's request with this ID. If there is none, takes the ID so that no request can, and returns -1. */
+export function findOrReserve(s: State, verb: number, id: Uint8Array, response: Uint8Array): number {
+  const { namespace } = s.tenant;
+  const keyBytes = makeKey(verb, namespace, id, 0, id.length);
+  if (keyBytes === 0) return -1;
+  const entry = s.remembered.find(key, keyBytes);
+  if (entry !== -1) return entry;
+  s.remembered.add(namespace, key, keyBytes, noRequestHash, 0, response, 0, response.length, s.logTimeMs);
+  s.hash.mix(Hashed.answerKept, s.appliedIndex, 0);
+  return -1;
+}
+
 export function reused(): Refusal {
   return refuse("REQUEST_ID_REUSED", "request_id was already used for another request", {
     field: "request_id",

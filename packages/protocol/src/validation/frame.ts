@@ -100,7 +100,9 @@ export class FrameCheck {
     if (r.hasUnknown) return false;
     mustBeUtf8(r.buf, r.workerIdStart, r.workerIdEnd, "worker_id");
     mustBeUtf8(r.buf, r.hostnameStart, r.hostnameEnd, "hostname");
-    const long = textViolation(r.buf, r.retryIdStart, r.retryIdEnd, limits.requestIdBytesMax, "retry_id");
+    const long =
+      textViolation(r.buf, r.retryIdStart, r.retryIdEnd, limits.requestIdBytesMax, "retry_id") ??
+      textViolation(r.buf, r.cancelFetchStart, r.cancelFetchEnd, limits.requestIdBytesMax, "cancel_fetch");
     if (long !== undefined) this.fail("frame", long);
     for (let i = 0; i < r.queuesCount; i++) mustBeUtf8(r.buf, r.queuesStart[i], r.queuesEnd[i], "queues");
     if (r.acksCount > 0 && !this.inspectAcks(r, options)) return false;
@@ -187,8 +189,11 @@ export class FrameCheck {
     copyAllBut(this.refusedEnqueues, r.enqueuesCount, (i) =>
       putRange(w, LifecycleStreamRequestTag.enqueues, buf, r.enqueuesStart[i], r.enqueuesEnd[i]),
     );
-    if (r.retryIdEnd > r.retryIdStart && r.retryIdEnd - r.retryIdStart <= limits.requestIdBytesMax)
-      putRange(w, LifecycleStreamRequestTag.retryId, buf, r.retryIdStart, r.retryIdEnd);
+    const putId = (tag: number, start: number, end: number): void => {
+      if (end > start && end - start <= limits.requestIdBytesMax) putRange(w, tag, buf, start, end);
+    };
+    putId(LifecycleStreamRequestTag.retryId, r.retryIdStart, r.retryIdEnd);
+    putId(LifecycleStreamRequestTag.cancelFetch, r.cancelFetchStart, r.cancelFetchEnd);
     if (r.waitMs !== 0) putUint32(w, LifecycleStreamRequestTag.waitMs, r.waitMs);
     this.bytes = w.view();
     r.read(this.bytes, 0, this.bytes.length);

@@ -1,5 +1,5 @@
 import type { Command, NewJob, Outcome } from "./command.js";
-import { lockName, type State } from "./state.js";
+import { idempotencyLock, lockName, type State } from "./state.js";
 import { cannotJoin, ownNameOf } from "./workflows.js";
 
 export type Refused = Extract<Outcome, { kind: "refused" }>;
@@ -17,16 +17,30 @@ export function full(state: State, given: NewJob): Refused | undefined {
   return noRoom(state, given, new Admitted());
 }
 
+/** Why a single job cannot be added. */
+export function refusalOf(state: State, given: NewJob): Refused | undefined {
+  return isRepeated(state, given) ? undefined : (full(state, given) ?? cannotJoin(state, given));
+}
+
+/** A job whose idempotency key is held gets the first job again, and no limit or relation is checked. */
+export function isRepeated(state: State, { queue, idempotencyKey }: NewJob): boolean {
+  return Boolean(idempotencyKey && state.holder(idempotencyLock(queue, idempotencyKey)));
+}
+
 /** Jobs of an atomic request that are already accepted. */
 class Admitted {
   readonly jobs = new Map<string, number>();
   readonly keys = new Set<string>();
+  readonly idempotencyKeys = new Set<string>();
   /** Digest of the item by request ID. */
   readonly ids = new Map<string, string>();
 }
 
-function noRoom(state: State, { queue, uniqueKey, requestId }: NewJob, before: Admitted): Refused | undefined {
+function noRoom(state: State, given: NewJob, before: Admitted): Refused | undefined {
+  const { queue, uniqueKey, requestId, idempotencyKey } = given;
   if (requestId && state.recall(state.items, state.itemKey(requestId))) return undefined;
+  if (idempotencyKey && before.idempotencyKeys.has(lockName(queue, idempotencyKey))) return undefined;
+  if (idempotencyKey) before.idempotencyKeys.add(lockName(queue, idempotencyKey));
   const key = uniqueKey ? lockName(queue, uniqueKey) : "";
   if (key && (before.keys.has(key) || state.holder(key))) return undefined;
   before.keys.add(key);
@@ -52,9 +66,9 @@ export function refusalOfAll(state: State, jobs: readonly NewJob[]): Refused | u
       (given.queue
         ? undefined
         : ({ kind: "refused", code: "invalid_argument", reason: "REQUIRED", message: "queue is required" } as const)) ??
-      (came && came === requestId.hash ? undefined : cannotJoin(state, given)) ??
+      ((came && came === requestId.hash) || isRepeated(state, given) ? undefined : cannotJoin(state, given)) ??
       (came && came !== requestId.hash ? reused : undefined) ??
-      (came ? undefined : noRoom(state, given, before));
+      (came || isRepeated(state, given) ? undefined : noRoom(state, given, before));
     if (refusal) return { ...refusal, message: refusal.message && `job ${i}: ${refusal.message}` };
     if (requestId) before.ids.set(requestId.id, requestId.hash);
   }

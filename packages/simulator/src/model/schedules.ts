@@ -1,4 +1,5 @@
 import { addJob } from "./add.js";
+import { isRepeated } from "./admit.js";
 import type { Command, NewJob, Outcome, ReportedSlots, ScheduleRecord } from "./command.js";
 import { durationMs } from "./duration.js";
 import { cancelJob } from "./operator-verbs.js";
@@ -135,7 +136,7 @@ export function scheduleVerb(
 export function runSchedule(state: State, { name }: Of<"runSchedule">): Outcome {
   const schedule = state.schedules.get(name);
   if (!schedule) return scheduleNotFound(name);
-  const refusal = cannotJoin(state, schedule.content.job);
+  const refusal = refusalOfJob(state, schedule);
   if (refusal) return refusal;
   const { jobId, status } = add(state, schedule, state.nowMs);
   return { kind: "scheduleRun", jobId, duplicate: status === "duplicate", logIndex: state.index };
@@ -281,7 +282,7 @@ function hasLiveJob(state: State, { last, lastQueue }: Schedule): boolean {
 
 /** Adds the job of a slot. If that is not possible, the slot passes without one. */
 function runSlot(state: State, schedule: Schedule, slotMs: number): void {
-  const added = cannotJoin(state, schedule.content.job) ? undefined : add(state, schedule, slotMs);
+  const added = refusalOfJob(state, schedule) ? undefined : add(state, schedule, slotMs);
   if (added && added.status !== "duplicate") schedule.lastSlotMs = slotMs;
   else schedule.skipped++;
 }
@@ -341,4 +342,8 @@ export function scheduleRecord(state: State, schedule: Schedule): ScheduleRecord
     missed,
     bufferedMs,
   };
+}
+
+function refusalOfJob(state: State, { content: { job } }: Schedule): Outcome | undefined {
+  return isRepeated(state, job) ? undefined : cannotJoin(state, job);
 }

@@ -1,5 +1,5 @@
 import { addItem, addJob } from "./add.js";
-import { full, refusalOfAll } from "./admit.js";
+import { full, refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
 import { charge, fetchRefusal, holdForBudget, isReport, perJobBudget } from "./budgets.js";
 import type { Command, EnqueueStatus, NewJob, Outcome, UsageReport } from "./command.js";
@@ -7,12 +7,12 @@ import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import type { Job, State } from "./state.js";
-import { cannotJoin, completeWhenDone, follow, openBatch } from "./workflows.js";
+import { completeWhenDone, follow, openBatch } from "./workflows.js";
 
 type Of<V extends Command["verb"]> = Extract<Command, { verb: V }>;
 
 export function enqueue(state: State, command: Of<"enqueue">): Outcome {
-  const refusal = full(state, command.job) ?? cannotJoin(state, command.job);
+  const refusal = refusalOf(state, command.job);
   if (refusal) return refusal;
   const { jobId, status } = addJob(state, command.job);
   return { kind: "enqueued", jobId, status, logIndex: state.index };
@@ -99,7 +99,7 @@ export function lifecycle(state: State, command: Of<"lifecycle">): Outcome {
 function addToFrame(state: State, given: NewJob): { jobId: string; status: EnqueueStatus } | string {
   if (!given.queue) return "queue is required";
   const known = given.requestId && state.recall(state.items, state.itemKey(given.requestId));
-  const refusal = known ? undefined : (full(state, given) ?? cannotJoin(state, given));
+  const refusal = known ? undefined : refusalOf(state, given);
   if (refusal) return refusal.message ?? refusal.reason;
   return addItem(state, given) ?? "the request id was used for another job";
 }

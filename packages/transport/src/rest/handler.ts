@@ -1,5 +1,4 @@
 import { isUtf8 } from "node:buffer";
-import type { DescMethod } from "@bufbuild/protobuf";
 import { type Clock, systemClock } from "@corvo/protocol";
 import { Budget } from "../core/budget.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls } from "../core/context.js";
@@ -45,8 +44,6 @@ export interface RestOptions {
   payloadBytesMax?: number;
   /** True: unknown fields and values are an error. Default: false, and they are listed in the header `Corvo-Warning`. */
   strict?: boolean;
-  /** Methods that delete many jobs without a filter. They reject unknown input even without `strict`. */
-  destructive?: readonly DescMethod[];
   /**
    * Authenticates callers. It receives the path of the method, for example `/corvo.v1.WorkerService/Enqueue`, for every
    * URL.
@@ -84,7 +81,6 @@ export interface RestContext {
   readonly payloadBytesMax: number;
   readonly rawBodyBytesMax: number;
   readonly strict: boolean;
-  readonly destructive: ReadonlySet<DescMethod>;
   readonly clock: Clock;
   readonly authenticate: Authenticate | undefined;
   readonly observe: Observer;
@@ -124,7 +120,6 @@ export function createRestHandler(options: RestOptions): RestHandler {
     payloadBytesMax: options.payloadBytesMax ?? 0,
     rawBodyBytesMax: options.payloadBytesMax || 4 * 1024 * 1024,
     strict: options.strict ?? false,
-    destructive: new Set(options.destructive),
     clock,
     authenticate: options.authenticate,
     observe: options.observe ?? {},

@@ -1,3 +1,4 @@
+import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { optionOf } from "../options.js";
 import { methodPath, type Route, type UnaryHandler } from "../rpc.js";
 import type { FieldPlan, MessagePlan } from "./plan.js";
@@ -42,6 +43,8 @@ export interface RestRoute {
    * be read.
    */
   readonly plainErrors: string | undefined;
+  /** True: unknown input is an error even without strict requests. */
+  readonly knownOnly: boolean;
   /** Route for a body that has a list with this name (see RestOptions.lists). */
   readonly list: { member: string; route: RestRoute } | undefined;
 }
@@ -163,6 +166,9 @@ function restRoute({ route, binding, list, redundant }: RestEndpoint): RestRoute
   const requestId = input.fields.find((f) => f.desc.name === requestIdField);
   const held = new Set(binding.segments.filter((s) => typeof s !== "string").map((f) => f.name));
   for (const name of redundant) held.add(name);
+  // A read changes nothing, so it is its own dry run. A client can then set the field without knowing which methods read.
+  if (method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS && !("validateOnly" in method.input.field))
+    held.add(validateOnlyField);
   if (binding.rawBody) held.add(binding.rawBody.name);
   const planned = (plan: MessagePlan, name: string): FieldPlan => {
     const field = plan.fields.find((f) => f.desc.name === name);
@@ -196,5 +202,6 @@ function restRoute({ route, binding, list, redundant }: RestEndpoint): RestRoute
     errorCode: rules.errorCode,
     refusedWith400: rules.refusedWith400,
     plainErrors: rules.plainErrors || undefined,
+    knownOnly: rules.knownOnly,
   };
 }

@@ -35,6 +35,7 @@ export interface RestMethodRules {
   errorCodeAlways: boolean;
   refusedWith400: boolean;
   plainErrors: string;
+  knownOnly: boolean;
 }
 
 /** `corvo.options.v1.FieldRules` without the limits, which do not affect the format. */
@@ -99,6 +100,7 @@ const noMethodRules: RestMethodRules = {
   errorCodeAlways: false,
   refusedWith400: false,
   plainErrors: "",
+  knownOnly: false,
 };
 const noFieldRules: RestFieldRules = {
   jsonText: false,

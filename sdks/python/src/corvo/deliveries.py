@@ -31,8 +31,6 @@ from .servers import Servers
 from .threads import Threads, keep, post, run, until
 from .worker_options import WorkerEvent, WorkerOptions
 
-_LAST_ANSWER_S = 0.25
-"""For a fetch that is under way when the worker stops: its jobs may be granted already."""
 _LAST_WORDS_S = 2.0
 """For handlers that save where they are, after the worker's time to stop is over."""
 _LAST_REPORTS_S = 5.0
@@ -364,7 +362,7 @@ class Deliveries:
         deadline = time.monotonic() + self._options.shutdown_timeout
         while self._ready:
             self._report(self._ready.pop(), Unstarted())
-        self._loop.call_later(_LAST_ANSWER_S, self.frames.stop_waiting)
+        self.frames.stop_waiting()
         # Otherwise it could fetch what is given back.
         await until(self._changed, lambda: not self.frames.is_fetching, _LAST_REPORTS_S)
         await until(self._changed, lambda: not self._held, deadline - time.monotonic())

@@ -11,6 +11,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Protocol
@@ -37,6 +38,8 @@ back-off.
 """
 _ANSWER_S = 30.0
 """For an answer, beyond the time that the server may wait for jobs."""
+_CANCEL_S = 2.0
+"""How long a worker that stops waits for the server to confirm that its fetch is cancelled."""
 
 
 class Jobs(Protocol):
@@ -186,6 +189,8 @@ class FrameLoop:
         try:
             answer = self._answer(frame, exchange.wire)
         except CorvoError as error:
+            if not acks and exchange.wire.ended:
+                self._cancel_fetch(frame)
             if not acks or error.reason == "CANCELLED":
                 raise
             if len(acks) == 1 and not frame.fetch_count:
@@ -200,6 +205,13 @@ class FrameLoop:
         errors = map(frame_error, answer.ack_errors)
         for ack, outcome in zip(acks, answer.outcomes, strict=True):
             exchange.settled.append((ack, outcome, next(errors, None) if outcome == pb.ACK_OUTCOME_REFUSED else None))
+
+    def _cancel_fetch(self, poll: pb.LifecycleStreamRequest) -> None:
+        """Returns the jobs that the server may have leased to a waiting fetch whose response was not read."""
+        connection = replace(self._connection, wire=self._connection.wire.blocking())
+        frame = pb.LifecycleStreamRequest(cancel_fetch=poll.retry_id, retry_id=new_request_id())
+        with suppress(CorvoError):  # without a server, their leases expire
+            run(connection.exchange(frame, _CANCEL_S))
 
     def _answer(self, frame: pb.LifecycleStreamRequest, wire: Cancellable) -> pb.LifecycleStreamResponse:
         """Resends the frame unchanged until it has a response: it counts once, and the same jobs come back."""

@@ -638,7 +638,7 @@ func (x *FieldRules) GetKnownWords() string {
 	return ""
 }
 
-// Options of one method. They affect only the response in REST.
+// Options of one method. They affect only REST.
 type MethodRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// HTTP status of a success. Default: 200.
@@ -667,7 +667,10 @@ type MethodRules struct {
 	// For methods that behave like those of another product: an error has the form `{"error": <message>}`, with the
 	// members that the method adds. This text is the message for a body that cannot be read. The body is read whatever
 	// its Content-Type is, and what follows its first JSON value is ignored. Other HTTP methods of the path get 404.
-	PlainErrors   string `protobuf:"bytes,11,opt,name=plain_errors,json=plainErrors,proto3" json:"plain_errors,omitempty"`
+	PlainErrors string `protobuf:"bytes,11,opt,name=plain_errors,json=plainErrors,proto3" json:"plain_errors,omitempty"`
+	// True: unknown fields of the request are an error, even without `--strict-requests`. This is `FieldRules.known_only`
+	// for a whole request. Use it for methods that delete many jobs.
+	KnownOnly     bool `protobuf:"varint,12,opt,name=known_only,json=knownOnly,proto3" json:"known_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -777,6 +780,13 @@ func (x *MethodRules) GetPlainErrors() string {
 		return x.PlainErrors
 	}
 	return ""
+}
+
+func (x *MethodRules) GetKnownOnly() bool {
+	if x != nil {
+		return x.KnownOnly
+	}
+	return false
 }
 
 // Who may call a method, and what data it accesses. Every method needs this option; without it the generators fail.
@@ -1045,7 +1055,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"knownWordsB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
-	"\x06_above\"\x96\x03\n" +
+	"\x06_above\"\xb5\x03\n" +
 	"\vMethodRules\x12%\n" +
 	"\x0esuccess_status\x18\x01 \x01(\x05R\rsuccessStatus\x12\x1d\n" +
 	"\n" +
@@ -1061,7 +1071,9 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x11error_code_always\x18\t \x01(\bR\x0ferrorCodeAlways\x12(\n" +
 	"\x10refused_with_400\x18\n" +
 	" \x01(\bR\x0erefusedWith400\x12!\n" +
-	"\fplain_errors\x18\v \x01(\tR\vplainErrors\"\xf7\x01\n" +
+	"\fplain_errors\x18\v \x01(\tR\vplainErrors\x12\x1d\n" +
+	"\n" +
+	"known_only\x18\f \x01(\bR\tknownOnly\"\xf7\x01\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +

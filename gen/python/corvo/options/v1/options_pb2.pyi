@@ -179,6 +179,7 @@ class MethodRules(_message.Message):
     ERROR_CODE_ALWAYS_FIELD_NUMBER: _ClassVar[int]
     REFUSED_WITH_400_FIELD_NUMBER: _ClassVar[int]
     PLAIN_ERRORS_FIELD_NUMBER: _ClassVar[int]
+    KNOWN_ONLY_FIELD_NUMBER: _ClassVar[int]
     success_status: int
     flag_field: str
     flagged_status: int
@@ -190,7 +191,8 @@ class MethodRules(_message.Message):
     error_code_always: bool
     refused_with_400: bool
     plain_errors: str
-    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ...) -> None: ...
+    known_only: bool
+    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ...) -> None: ...
 
 class Access(_message.Message):
     __slots__ = ()

@@ -5653,6 +5653,8 @@ export class LifecycleStreamRequestReader extends Reader {
   hasFreeSlots = false;
   retryIdStart = 0;
   retryIdEnd = 0;
+  cancelFetchStart = 0;
+  cancelFetchEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5676,6 +5678,8 @@ export class LifecycleStreamRequestReader extends Reader {
     this.hasFreeSlots = false;
     this.retryIdStart = 0;
     this.retryIdEnd = 0;
+    this.cancelFetchStart = 0;
+    this.cancelFetchEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -5898,6 +5902,24 @@ export class LifecycleStreamRequestReader extends Reader {
           this.retryIdEnd = pos += n;
           break;
         }
+        case 111: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.cancelFetchEnd !== 0) this.hasUnknown = true;
+          this.cancelFetchStart = pos;
+          this.cancelFetchEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -5920,6 +5942,7 @@ export const LifecycleStreamRequestTag = {
   waitMs: 800,
   freeSlots: 808,
   retryId: 882,
+  cancelFetch: 890,
 } as const;
 
 /** What `encodeLifecycleStreamRequest` writes. What is absent or zero is not written. */
@@ -5935,6 +5958,7 @@ export interface LifecycleStreamRequestInit {
   waitMs?: number;
   freeSlots?: number;
   retryId?: string | Uint8Array;
+  cancelFetch?: string | Uint8Array;
 }
 
 let acksOfLifecycleStreamRequest = 0;
@@ -5964,6 +5988,7 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
   if (init.waitMs !== undefined && init.waitMs !== 0) putUint32(w, 800, init.waitMs);
   if (init.freeSlots !== undefined) putUint32(w, 808, init.freeSlots);
   if (init.retryId !== undefined && init.retryId.length > 0) putStringOrBytes(w, 882, init.retryId);
+  if (init.cancelFetch !== undefined && init.cancelFetch.length > 0) putStringOrBytes(w, 890, init.cancelFetch);
 }
 
 /** Reads corvo.v1.LifecycleEnqueueItem. */
