@@ -73,6 +73,15 @@ test("a strict server rejects and counts such requests, and changes nothing", as
   expect((await rest.post("enqueue", { queue: "q", priority: "hihg" })).json.field).toBe("priority");
   expect((await rest.get("queues")).json).toEqual([]);
   expect((await rest.post("enqueue", { queue: "q", priority: "high" })).status).toBe(201);
+  // The command line adds this field to every POST of a dry run.
+  const read = await rest.post("jobs/bulk-get", { job_ids: [await rest.add("q")], validate_only: true });
+  expect(read.json.jobs).toHaveLength(1);
+  const preview = await rest.post("jobs/bulk/preview", {
+    action: "retry",
+    filter: { queue: "q" },
+    validate_only: true,
+  });
+  expect(preview.status).not.toBe(400);
   expect((await rest.post("/v1/codeq/tasks", { command: "c", payload: 1, extra: 1 })).status).toBe(202);
   expect((await rest.get("metrics")).text).toContain(
     'corvo_http_unknown_input_total{method="POST",route="/api/v1/enqueue"} 2\n',

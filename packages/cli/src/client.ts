@@ -19,7 +19,7 @@ export interface ClientOptions {
   tls?: CertificateFiles;
   /** Empty: the namespace of the API key. */
   namespace: string;
-  /** Adds `validate_only` to every call that is not a read: the server returns what would happen, and changes nothing. */
+  /** Adds `validate_only` to every call except a GET: the server returns what would happen, and changes nothing. */
   validateOnly: boolean;
   /** Timeout for a response. */
   timeoutMs: number;
@@ -30,9 +30,6 @@ export interface ClientOptions {
   /** Called with the header `Corvo-Warning`: the server has accepted a request, but some part of it has no effect. */
   onWarning?: (warning: string) => void;
 }
-
-/** These calls only read, so they have no `validate_only`, and a server with `--strict-requests` would reject it. */
-const readsByPost = /^\/api\/v1\/jobs\/(search|count|bulk-get|bulk\/preview)$/;
 
 export interface CallOptions {
   /** JSON text. */
@@ -196,7 +193,7 @@ export class Client {
     options: CallOptions,
     abortAfterMs: number | undefined,
   ): Promise<Answer | undefined> {
-    if (this.options.validateOnly && method !== "GET" && !readsByPost.test(path)) {
+    if (this.options.validateOnly && method !== "GET") {
       this.knowsDryRun ??= this.needDryRun();
       await this.knowsDryRun;
       return await this.exchangeWithAny(method, ...dryly(path, options), abortAfterMs);

@@ -93,8 +93,7 @@ test("bulk by filter looks first, asks, and touches exactly what was looked at",
     code: 0,
     out: `${told}nothing was changed (dry run)\n`,
   });
-  // A preview has no field validate_only, so a strict server would reject it.
-  expect(acts().at(-1)).toEqual(["bulk/preview", { action: "retry", filter: { queue: "q" } }]);
+  expect(acts().at(-1)).toEqual(["bulk/preview", { action: "retry", filter: { queue: "q" }, validate_only: true }]);
   expect(await corvo("bulk retry --queue q --yes --max 13")).toMatchObject({
     code: 8,
     err: expect.stringContaining("finds 14 jobs, more than 13"),
