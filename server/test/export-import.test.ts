@@ -67,7 +67,8 @@ it("everything that an enqueue can say about a job comes back, at any depth that
     parent_id: "order-7",
     agent: { max_iterations: 3, max_cost_usd: 1.5, iteration_timeout: "90s" },
   };
-  const steps = [{ queue: full.queue }, { queue: "b", payload: nested(128) }];
+  const options = { priority: "high", max_retries: 0, delay_ms: 5, tags: full.tags, agent: full.agent };
+  const steps = [{ queue: full.queue }, { queue: "b", payload: nested(128), options }];
   await source.add(full.queue, { ...full, chain: { steps, on_failure: { queue: "f" }, on_exit: { queue: "e" } } });
   await source.add("empty", { payload: null });
   const read = vi.spyOn(allReads, "liveFrom");
@@ -82,6 +83,7 @@ it("everything that an enqueue can say about a job comes back, at any depth that
     ),
   );
   expect(before).toHaveLength(2);
+  expect(JSON.parse(text).jobs[0].chain_config.steps[1].options).toEqual(options);
   expect(after).toEqual(before);
 
   expect((await target.post("admin/restore", text)).json).toMatchObject({

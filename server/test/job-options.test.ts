@@ -26,6 +26,13 @@ test("each step of a chain has its own options", async () => {
   expect(await complete("exit")).toMatchObject(stored);
 });
 
+test("chain_config shows the options of the steps, and accepts them in the same form", async () => {
+  const chain_config = { steps: [{ queue: "raw" }, { queue: "next", options }], on_exit: { queue: "exit", options } };
+  await server.rest.post("enqueue", { queue: "raw", chain_config });
+  expect(await complete("raw")).toMatchObject({ chain_config });
+  expect(await complete("next")).toMatchObject(stored);
+});
+
 test("the callback of a batch has its options, however the batch was created", async () => {
   const batch = { callback_queue: "done", callback_options: options };
   await server.rest.post("enqueue/batch", { jobs: [{ queue: "member" }], batch });
@@ -42,6 +49,11 @@ test.each([
     { queue: "a", chain: { steps: [{ queue: "a" }, { queue: "b", options: { retry_base_delay: "soon" } }] } },
     "chain.steps[1].options.retry_base_delay",
   ],
+  ...[{ max_retries: "many" }, { priorty: "high" }, 7].map((wrong): [string, object, string] => [
+    "enqueue",
+    { queue: "a", chain_config: { steps: [{ queue: "a" }, { queue: "b", options: wrong }] } },
+    "chain_config",
+  ]),
   ["batch", { callback_options: options }, "callback_queue"],
   ["batch", { callback_queue: "q", callback_options: { delay_ms: -1 } }, "callback_options.delay_ms"],
 ])("invalid options are rejected with their field (%#)", async (path, body, field) => {

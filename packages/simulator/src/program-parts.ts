@@ -1,4 +1,4 @@
-import type { BatchCallback, ChainSpec, FetchFrom, NewJob, UsageReport } from "./model/command.js";
+import type { BatchCallback, ChainJob, ChainSpec, FetchFrom, NewJob, UsageReport } from "./model/command.js";
 import type { Rng } from "./random.js";
 import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd } from "./spec.js";
 
@@ -15,7 +15,13 @@ export const payloads = [
   '{"ü":"\\u00e9 日本"}',
 ] as const;
 /** In the format of `JSON.stringify`, because the model ignores formatting. */
-const stepPayloads = ["", '{"x":1}', '{"previous_job_id":"mine","error":2}', "17", "[1]"] as const;
+const laterSteps: readonly Omit<ChainJob, "queue">[] = [
+  { payload: "" },
+  { payload: '{"x":1}', options: { priority: "high", maxRetries: 1, delayMs: 0 } },
+  { payload: '{"previous_job_id":"mine","error":2}' },
+  { payload: "17" },
+  { payload: "[1]", options: { priority: "7", maxRetries: 5, delayMs: 1 } },
+];
 export const jsonObjects = ["{}", '{"step":1}', '{"step":2,"more":[true]}'] as const;
 
 export function randomCallback(rng: Rng): BatchCallback {
@@ -28,8 +34,8 @@ export function randomBatch(rng: Rng): BatchSpec {
 
 /** The first step is the job itself. */
 export function randomChain(rng: Rng, queue: string): ChainSpec {
-  const handler = () => (rng.oneIn(2) ? { queue: rng.pick(queues), payload: rng.pick(stepPayloads) } : undefined);
-  const next = some(rng, 1, 2, () => ({ queue: rng.pick(queues), payload: rng.pick(stepPayloads) }));
+  const handler = () => (rng.oneIn(2) ? { queue: rng.pick(queues), ...rng.pick(laterSteps) } : undefined);
+  const next = some(rng, 1, 2, () => ({ queue: rng.pick(queues), ...rng.pick(laterSteps) }));
   return { steps: [{ queue, payload: "" }, ...next], onFailure: handler(), onExit: handler() };
 }
 

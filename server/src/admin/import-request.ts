@@ -1,14 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import type { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, isJobIdText, limits } from "@corvo/protocol";
+import { formatJobId, isJobIdText, jobOptionsFromJson, limits } from "@corvo/protocol";
 import type { FileValue, Members } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
 import type { ImportWarnings } from "./import-warnings.js";
 
 export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
 
-const stepMembers = new Set(["queue", "payload"]);
+const stepMembers = new Set(["queue", "payload", "options"]);
 const agentMembers = new Set(["max_iterations", "max_cost_usd", "iteration_timeout", "iteration"]);
 /** Stands for a new ID while the jobs are checked. */
 const idToCome = formatJobId(1, 1);
@@ -124,11 +124,15 @@ export class ImportRequests {
     }
     if (chainStep === undefined) this.warnings.add("chainStep", value.field);
     let bytesLeft: number = limits.chainBytesMax;
-    const stepOf = async (given: FileValue): Promise<{ queue: string; payloadJson: string | undefined }> => {
+    const stepOf = async (given: FileValue) => {
       const step = await given.members(stepMembers);
       const payloadJson = step.get("payload")?.document(bytesLeft);
       bytesLeft -= step.get("payload")?.bytes ?? 0;
-      return { queue: step.string("queue"), payloadJson };
+      const written = step.given("options");
+      const options = written && jobOptionsFromJson(Buffer.from(written.document(bytesLeft, limits.jsonDepthMax + 1)));
+      if (typeof options === "string") throw written!.wrong(options);
+      bytesLeft -= written?.bytes ?? 0;
+      return { queue: step.string("queue"), payloadJson, options };
     };
     const steps = [];
     for await (const step of list.items(limits.chainStepsMax)) steps.push(await stepOf(step));

@@ -5,7 +5,7 @@ import {
   ChainStepReader,
   EnqueueRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, limits } from "@corvo/protocol";
+import { formatJobId, jobOptionsToJson, limits } from "@corvo/protocol";
 import { visibleRecord } from "../state/archive-record.js";
 import { textOf } from "../state/command.js";
 import { findQueueByFullName, reaches } from "../state/resolve.js";
@@ -334,7 +334,10 @@ function stepJson({ s, tenant, home }: Shown, buf: Uint8Array, start: number, en
       ? `,"payload":${textOf(buf, one.payloadJsonStart, one.payloadJsonEnd)}`
       : "";
   const queue = writtenNameFor(s, tenant, home, textOf(buf, one.queueStart, one.queueEnd));
-  return `{"queue":${JSON.stringify(queue)}${payload}}`;
+  const options = one.hasOptions
+    ? `,"options":${jobOptionsToJson(buf.subarray(one.optionsStart, one.optionsEnd))}`
+    : "";
+  return `{"queue":${JSON.stringify(queue)}${payload}${options}}`;
 }
 
 /** The queues of a tenant, the oldest first. */

@@ -24,6 +24,7 @@ export { validateFetch as checkFetch, validateFetchBatch as checkFetchBatch } fr
 export { FieldLimits } from "./field-limits.js";
 export * from "./frame.js";
 export * from "./heartbeat.js";
+export { jobOptionsFromJson, jobOptionsToJson } from "./job-options.js";
 export { convertedRefusal, hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
 export * from "./schedule.js";
 export { parseHttpUrl, urlViolation } from "./urls.js";

@@ -11,7 +11,7 @@ import { eachJsonItem, eachJsonMember, isBlank, isNamed, jsonMember } from "../j
 import { limits } from "../limits.js";
 import { textOf } from "../utf8.js";
 import { behindNamespace, jsonObjectViolation, jsonViolation, nameViolation, textViolation } from "./fields.js";
-import { jobOptionsViolation } from "./job-options.js";
+import { jobOptionsFromJson, jobOptionsViolation } from "./job-options.js";
 import { type ValidationOptions, type Violation, violation } from "./validate-request.js";
 
 const chain = new ChainReader();
@@ -178,6 +178,11 @@ function configViolation(r: EnqueueRequestReader, { checkedJson }: ValidationOpt
     if (isBlank(buf, start, end)) r.hasUnknown = true;
     return fault;
   }
+  const invalid = Buffer.from(buf.buffer, buf.byteOffset + start, end - start).includes('"options"')
+    ? chainOfConfig(buf.subarray(start, end))
+    : undefined;
+  if (typeof invalid === "string")
+    return violation("INVALID_VALUE", "chain_config_json", `chain_config: the options of a step ${invalid}`);
   found.start = -1;
   eachJsonMember(buf, start, end, (keyStart, keyEnd, valueStart, valueEnd) => {
     if (isNamed(buf, keyStart, keyEnd, "steps")) r.hasUnknown = true;
@@ -254,7 +259,7 @@ function stepsOf({ steps, onFailure, onExit }: Chain): ChainStep[] {
 }
 
 /**
- * Reads `chain_config` in the form that the API returns: `{"steps": [{"queue", "payload"}], "on_failure": {…},
+ * Reads `chain_config` in the form that the API returns: `{"steps": [{"queue", "payload", "options"}], "on_failure": {…},
  * "on_exit": {…}, "depends_on": [ids]}`.
  */
 function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
@@ -265,22 +270,9 @@ function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
   }
   if (buf.length > limits.chainBytesMax || checkJson(buf, 0, buf.length) !== undefined) return;
   const range = { start: 0, end: 0 };
-  const steps: ChainStep[] = [];
-  if (jsonMember(buf, 0, buf.length, "steps", range)) {
-    // Two bytes make a step, so none is made after the first that the validation refuses.
-    eachJsonItem(buf, range.start, range.end, (start, end) => {
-      if (steps.length <= limits.chainStepsMax && steps.at(-1)?.queue !== "") steps.push(stepOf(buf, start, end));
-    });
-    const handler = (name: string) =>
-      jsonMember(buf, 0, buf.length, name, range) ? stepOf(buf, range.start, range.end) : undefined;
-    message.chain = {
-      $typeName: "corvo.v1.Chain",
-      steps,
-      onFailure: handler("on_failure"),
-      onExit: handler("on_exit"),
-      raw: true,
-    };
-  }
+  const given = chainOfConfig(buf);
+  if (typeof given === "string") return;
+  message.chain = given;
   const depends =
     jsonMember(buf, 0, buf.length, "depends_on", range) && idsViolation(buf, range.start, range.end) === undefined;
   if (depends) {
@@ -289,6 +281,31 @@ function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
     });
   }
   if (message.chain !== undefined || depends) message.chainConfigJson = withoutRelations(buf, depends);
+}
+
+/** Returns undefined if the `chain_config` has no steps, and a message if the options of a step cannot be read. */
+function chainOfConfig(buf: Uint8Array): Chain | string | undefined {
+  const range = { start: 0, end: 0 };
+  if (!jsonMember(buf, 0, buf.length, "steps", range)) return undefined;
+  let fault: string | undefined;
+  const read = (start: number, end: number): ChainStep => {
+    const one = stepOf(buf, start, end);
+    const at = { start: 0, end: 0 };
+    if (fault !== undefined || !jsonMember(buf, start, end, "options", at) || buf[at.start] === 0x6e) return one;
+    const options = jobOptionsFromJson(buf.subarray(at.start, at.end));
+    if (typeof options !== "string") return { ...one, options };
+    fault = options;
+    return one;
+  };
+  const steps: ChainStep[] = [];
+  // Two bytes make a step, so none is made after the first that the validation refuses.
+  eachJsonItem(buf, range.start, range.end, (start, end) => {
+    if (steps.length <= limits.chainStepsMax && steps.at(-1)?.queue !== "") steps.push(read(start, end));
+  });
+  const handler = (name: string) =>
+    jsonMember(buf, 0, buf.length, name, range) ? read(range.start, range.end) : undefined;
+  const [onFailure, onExit] = [handler("on_failure"), handler("on_exit")];
+  return fault ?? { $typeName: "corvo.v1.Chain", steps, onFailure, onExit, raw: true };
 }
 
 function withoutRelations(buf: Uint8Array, depends: boolean): string {

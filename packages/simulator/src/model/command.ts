@@ -76,6 +76,8 @@ export interface NewJob {
 export interface ChainJob {
   queue: string;
   payload: string;
+  /** Never on the first step. */
+  options?: { priority: string; maxRetries: number; delayMs: number };
 }
 
 export interface ChainSpec {

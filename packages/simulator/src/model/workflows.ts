@@ -189,13 +189,17 @@ function addStep(
   chain: Chain,
   spec: ChainSpec,
   step: number,
-  { queue, payload }: ChainJob,
+  { queue, payload, options }: ChainJob,
   left: object,
 ): string {
   const given: unknown = payload ? JSON.parse(payload) : {};
   const own = typeof given === "object" && given !== null && !Array.isArray(given) ? given : {};
   const rest = Object.fromEntries(Object.entries(left).filter(([name]) => !(name in own)));
-  const { jobId } = addJob(state, { queue, payload: JSON.stringify({ ...rest, ...own }) }, { chain, spec, step });
+  const { jobId } = addJob(
+    state,
+    { ...options, queue, payload: JSON.stringify({ ...rest, ...own }) },
+    { chain, spec, step },
+  );
   chain.jobs.set(step, jobId);
   return jobId;
 }
@@ -349,9 +353,14 @@ export function chainRecord(chain: Chain): ChainRecord {
 
 /** The definition in the form in which the API returns it. */
 export function chainConfig({ chainSpec: chain, chainRest, dependsOn }: Job): object | undefined {
-  const shown = ({ queue, payload }: ChainJob) => ({
+  const shown = ({ queue, payload, options }: ChainJob) => ({
     queue,
     payload: payload ? (JSON.parse(payload) as unknown) : undefined,
+    options: options && {
+      priority: options.priority,
+      max_retries: options.maxRetries,
+      delay_ms: options.delayMs || undefined,
+    },
   });
   if (!chain && dependsOn.length === 0) return chainRest ? (JSON.parse(chainRest) as object) : undefined;
   return {

@@ -93,12 +93,22 @@ function rawOf({
 }
 
 function chainInit({ steps, onFailure, onExit }: ChainSpec) {
-  const init = ({ queue, payload }: ChainJob) => ({ queue, payloadJson: payload });
+  const init = ({ queue, payload, options }: ChainJob) => ({
+    queue,
+    payloadJson: payload,
+    options: options && { ...options, delayMs: BigInt(options.delayMs) },
+  });
   return { steps: steps.map(init), onFailure: onFailure && init(onFailure), onExit: onExit && init(onExit) };
 }
 
 function chainOf({ steps, onFailure, onExit }: worker.Chain): ChainSpec {
-  const of = ({ queue, payloadJson }: worker.ChainStep): ChainJob => ({ queue, payload: payloadJson });
+  const of = ({ queue, payloadJson, options }: worker.ChainStep): ChainJob => ({
+    queue,
+    payload: payloadJson,
+    ...(options && {
+      options: { priority: options.priority, maxRetries: options.maxRetries!, delayMs: Number(options.delayMs) },
+    }),
+  });
   return { steps: steps.map(of), onFailure: onFailure && of(onFailure), onExit: onExit && of(onExit) };
 }
 
