@@ -33,7 +33,8 @@ test("three nodes in a storm: no SDK loses a job, adds one twice or completes on
   const nets = await Promise.all(nodes.map((node) => FaultyProxy.listen(() => node.port)));
   cleanUps.push(...nets.map((net) => () => net.close()));
   // Streams go to the address that the leader advertises, so it must be that of its proxy.
-  for (const [i, node] of nodes.entries()) node.command += ` --advertise ${nets[i].url}`;
+  // Without a key, the server would reject requests that nginx has forwarded.
+  for (const [i, node] of nodes.entries()) node.command += ` --advertise ${nets[i].url} --insecure-open`;
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);
