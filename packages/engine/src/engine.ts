@@ -144,8 +144,8 @@ export class Engine extends Reads {
    */
   remembers(verb: number, namespace: string, body: Uint8Array, requestHash?: Uint8Array): boolean {
     const { memory, state: s } = this;
-    const bytes = encoder.encode(namespace);
-    s.tenant = tenantOf(namespaceNumber(s, bytes, 0, bytes.length));
+    const bytes = namespace === "" ? undefined : encoder.encode(namespace); // this runs for every frame with jobs
+    s.tenant = tenantOf(bytes ? namespaceNumber(s, bytes, 0, bytes.length) : 0);
     const known = memory.begin(s, verb, body, 0, body.length) ? memory.find(s) : -1;
     s.tenant = everyTenant;
     return (

@@ -73,7 +73,9 @@ export class Snapshotter {
   private pays(): boolean {
     const { logBytesMin, engine, clock } = this.o;
     const since = this.appended - this.logBytesAtLast;
-    return logBytesMin === 0 || since >= Math.max(logBytesMin, engine.stateBytes) || clock.monotonicMs() >= this.oldMs;
+    return (
+      logBytesMin === 0 || (since >= logBytesMin && since >= engine.stateBytes) || clock.monotonicMs() >= this.oldMs
+    );
   }
 
   /** Cuts a snapshot now. Resolves when it is durable and the log before it is deleted. `isQuiet`: a full disk is not reported. */

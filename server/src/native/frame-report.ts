@@ -100,21 +100,29 @@ export class FrameReport {
   /** Queues to fetch from. */
   get queues(): string[] {
     const { frame } = this.check;
-    const text = Buffer.from(frame.buf.buffer, frame.buf.byteOffset, frame.buf.byteLength);
-    return Array.from({ length: frame.queuesCount }, (_, i) =>
-      text.toString("utf8", frame.queuesStart[i], frame.queuesEnd[i]),
-    );
+    const names: string[] = [];
+    for (let i = 0; i < frame.queuesCount; i++) names.push(this.text(frame.queuesStart[i], frame.queuesEnd[i]));
+    return names;
   }
 
   /** The worker that fetches. */
   get workerId(): string {
     const { frame } = this.check;
-    return Buffer.from(frame.buf.subarray(frame.workerIdStart, frame.workerIdEnd)).toString();
+    return this.text(frame.workerIdStart, frame.workerIdEnd);
   }
 
   get hostname(): string {
     const { frame } = this.check;
-    return Buffer.from(frame.buf.subarray(frame.hostnameStart, frame.hostnameEnd)).toString();
+    return this.text(frame.hostnameStart, frame.hostnameEnd);
+  }
+
+  private text(start: number, end: number): string {
+    const { buf } = this.check.frame;
+    return (Buffer.isBuffer(buf) ? buf : Buffer.from(buf.buffer, buf.byteOffset, buf.length)).toString(
+      "utf8",
+      start,
+      end,
+    );
   }
 
   /** The frame without its fetch, for a worker that may not fetch. */

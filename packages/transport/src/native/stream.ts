@@ -22,12 +22,14 @@ let dirty: StreamCall[] = [];
 function flushDirty(): void {
   const calls = dirty;
   dirty = [];
-  for (const call of calls) {
-    try {
-      call.flush();
-    } catch (thrown) {
-      call.fail(thrown);
-    }
+  for (const call of calls) flushCall(call);
+}
+
+function flushCall(call: StreamCall): void {
+  try {
+    call.flush();
+  } catch (thrown) {
+    call.fail(thrown);
   }
 }
 
@@ -50,6 +52,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   #inputEnded = false;
   #paused = false;
   #dirty = false;
+  #isFlushDue = false;
   #counted = false;
   #room: { promise: Promise<void>; resolve: () => void } | undefined;
 
@@ -259,7 +262,8 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   #added(messages: number): void | Promise<void> {
     this.#framesOut += messages;
-    this.#touch();
+    if (this.#bidi === undefined) this.#touch();
+    else this.#flushSoon();
     if (!this.#congested()) return;
     if (this.#room === undefined) {
       let resolve!: () => void;
@@ -286,13 +290,23 @@ export class StreamCall extends NativeCall implements MessageSink {
     if (dirty.push(this) === 1) setImmediate(flushDirty);
   }
 
+  /**
+   * A caller waits for this response. Node writes to the socket in the turn after a flush, so a flush at the end of this turn
+   * would put the response behind the disk sync of the next command.
+   */
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    process.nextTick(flushCall, this);
+  }
+
   #sendHeadersSoon(): void {
     // A method with one response sends its headers together with it.
     if (!this.finished && !this.exchange.responded && this.method.methodKind !== "client_streaming") this.#touch();
   }
 
   flush(): void {
-    this.#dirty = false;
+    this.#dirty = this.#isFlushDue = false;
     if (this.finished) return;
     this.#respond();
     this.#write();
