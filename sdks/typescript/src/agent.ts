@@ -43,7 +43,7 @@ export interface Artifact {
 }
 
 /** The fields of an acknowledgement. */
-export interface AckWords {
+export interface AckFields {
   resultJson: string;
   checkpointJson?: string;
   agentStatus?: string;

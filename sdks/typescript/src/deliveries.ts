@@ -2,7 +2,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { AckWords } from "./agent.js";
+import type { AckFields } from "./agent.js";
 import { attempt, type Handling, verdictOnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
@@ -33,16 +33,16 @@ const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 /** The parts of a worker that share its work. */
 export interface WorkerParts {
   readonly client: CorvoClient;
-  readonly o: ResolvedWorkerOptions;
+  readonly options: ResolvedWorkerOptions;
   readonly handlings: ReadonlyMap<string, Handling>;
   readonly middleware: readonly Middleware[];
   readonly keeper: LeaseKeeper;
   readonly vitals: Vitals;
-  readonly tell: (event: WorkerEvent) => void;
+  readonly emit: (event: WorkerEvent) => void;
 }
 
 interface Loop {
-  acknowledge(delivery: Delivery, words: AckWords): void;
+  acknowledge(delivery: Delivery, fields: AckFields): void;
   /** Asks for a call of `startWaiting` in the next turn of the event loop, and for a fetch if there is room. */
   wake(): void;
 }
@@ -67,10 +67,10 @@ export class Deliveries {
   private context = new AsyncResource("corvo.worker");
 
   constructor(
-    private readonly w: WorkerParts,
+    private readonly worker: WorkerParts,
     private readonly loop: Loop,
   ) {
-    this.prefetch = new Prefetch(w.o.concurrency, w.o.prefetch);
+    this.prefetch = new Prefetch(worker.options.concurrency, worker.options.prefetch);
     setMaxListeners(0, this.over.signal); // every report listens
   }
 
@@ -81,24 +81,26 @@ export class Deliveries {
 
   /** How many more jobs could start at once. */
   get freeSlots(): number {
-    return Math.max(0, this.w.o.concurrency - this.running - this.waiting.length);
+    return Math.max(0, this.worker.options.concurrency - this.running - this.waiting.length);
   }
 
   /** Returns how many jobs may be fetched now. */
   room(): number {
     if (this.reports >= reportsMax) return 0;
-    return this.w.o.concurrency + this.prefetch.count(performance.now()) - this.running - this.waiting.length;
+    return (
+      this.worker.options.concurrency + this.prefetch.count(performance.now()) - this.running - this.waiting.length
+    );
   }
 
   take(jobs: readonly FetchBatchJob[]): void {
     if (jobs.length === 0) return;
     const nowMs = performance.now();
-    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.w.client, this.onLost, nowMs));
+    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.worker.client, this.onLost, nowMs));
     for (const delivery of taken) {
       this.held.get(delivery.job.id)?.lose(); // no heartbeat will ask for the earlier attempt any more
       this.held.set(delivery.job.id, delivery);
     }
-    this.w.keeper.hold(taken);
+    this.worker.keeper.hold(taken);
     const urgent: Delivery[] = [];
     for (let i = 0; i < taken.length; i++)
       if (taken[i].state === "ready") (jobs[i].startNow ? urgent : this.waiting).push(taken[i]);
@@ -128,10 +130,10 @@ export class Deliveries {
 
   private fillSlots(nowMs: number): void {
     if (this.waiting.length > 0 && this.isOverdue(this.waiting[0], nowMs)) this.releaseOverdue();
-    while (this.running < this.w.o.concurrency && !this.isStopping) {
+    while (this.running < this.worker.options.concurrency && !this.isStopping) {
       const delivery = this.waiting.shift();
       if (!delivery) return;
-      this.w.vitals.set("running", ++this.running);
+      this.worker.vitals.set("running", ++this.running);
       delivery.state = "running";
       // The caller may be the end of another job. Each attempt has a copy of the context, because `enterWith` changes it.
       void this.context.runInAsyncScope(copyOfContext).runInAsyncScope(this.work, this, delivery);
@@ -144,7 +146,7 @@ export class Deliveries {
 
   /** Jobs that can start now are kept, because a release would only delay them further. */
   private releaseOverdue(): void {
-    const starting = this.waiting.slice(0, this.w.o.concurrency - this.running);
+    const starting = this.waiting.slice(0, this.worker.options.concurrency - this.running);
     this.prefetch.reset();
     this.releaseWaiting((delivery) => !starting.includes(delivery));
   }
@@ -173,18 +175,18 @@ export class Deliveries {
 
   /** Runs one attempt. Never rejects. */
   private async work(delivery: Delivery): Promise<void> {
-    this.w.tell({ type: "started", job: delivery.job });
-    const handling = this.w.handlings.get(delivery.job.queue);
+    this.worker.emit({ type: "started", job: delivery.job });
+    const handling = this.worker.handlings.get(delivery.job.queue);
     const timeoutMs = handling?.timeoutMs;
     if (timeoutMs !== undefined)
       delivery.timer = setTimeout(() => void this.expire(delivery, handling, timeoutMs), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
-    const verdict = await attempt(delivery, handling, this.w.middleware);
+    const verdict = await attempt(delivery, handling, this.worker.middleware);
     const nowMs = performance.now();
     this.prefetch.recordHandler(nowMs - startMs);
     if (delivery.timer) clearTimeout(delivery.timer);
-    if (!delivery.hasSlot) return this.w.vitals.set("stuck", --this.stuck);
+    if (!delivery.hasSlot) return this.worker.vitals.set("stuck", --this.stuck);
     this.freeSlot(delivery, verdict);
     if (nowMs - this.turnStartMs < turnMsMax) this.fillSlots(nowMs);
   }
@@ -192,7 +194,7 @@ export class Deliveries {
   /** `verdict` is undefined if the handler is stuck. */
   private freeSlot(delivery: Delivery, verdict: Verdict | undefined): void {
     delivery.hasSlot = false;
-    this.w.vitals.set("running", --this.running);
+    this.worker.vitals.set("running", --this.running);
     if (delivery.state === "lost") this.forget(delivery);
     else if (delivery.state === "running") {
       delivery.state = "finished";
@@ -216,16 +218,16 @@ export class Deliveries {
   private startGrace(delivery: Delivery): void {
     clearTimeout(delivery.timer);
     const giveUp = (): void => {
-      this.w.vitals.set("stuck", ++this.stuck);
-      this.w.tell({ type: "stuck", job: delivery.job });
+      this.worker.vitals.set("stuck", ++this.stuck);
+      this.worker.emit({ type: "stuck", job: delivery.job });
       this.freeSlot(delivery, undefined);
     };
-    delivery.timer = setTimeout(giveUp, this.w.o.stuckGraceMs).unref();
+    delivery.timer = setTimeout(giveUp, this.worker.options.stuckGraceMs).unref();
   }
 
   /** Tells the server how an attempt has ended. If that is impossible, the lease expires by itself. */
   private report(delivery: Delivery, verdict: Verdict): void {
-    if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.words);
+    if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.fields);
     else if (verdict.call === "release") void this.release(delivery, verdict.how);
     // What a handler throws because the worker stops says nothing about the job.
     else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.release(delivery, {});
@@ -238,7 +240,7 @@ export class Deliveries {
     const { error, backtrace } = describe(thrown);
     try {
       const options = { ...how, backtrace, fence: job.fence };
-      const { status } = await this.persist((once) => this.w.client.fail(job.id, error, { ...options, ...once }));
+      const { status } = await this.persist((once) => this.worker.client.fail(job.id, error, { ...options, ...once }));
       this.forget(delivery, { type: "failed", job, error: thrown, status });
     } catch (cause) {
       this.forget(delivery, { type: "fail_refused", job, error: thrown, cause: toCorvoError(cause) });
@@ -250,7 +252,10 @@ export class Deliveries {
     const { job } = delivery;
     try {
       const options = { ...how, fence: job.fence };
-      await this.persist((once) => this.w.client.release(job.id, { ...options, ...once }), how.timeoutMs === undefined);
+      await this.persist(
+        (once) => this.worker.client.release(job.id, { ...options, ...once }),
+        how.timeoutMs === undefined,
+      );
       this.forget(delivery, { type: how.cancel ? "cancelled" : "released", job });
     } catch (cause) {
       // Its checkpoint has no JSON, or is too large.
@@ -262,7 +267,7 @@ export class Deliveries {
   /** Retries a call for as long as the server is away, until the worker has stopped. Its request ID makes it count once. */
   private async persist<T>(
     call: (once: { requestId: string; signal: AbortSignal }) => Promise<T>,
-    isPatient = true,
+    keepsTrying = true,
   ): Promise<T> {
     const once = { requestId: newRequestId(), signal: this.over.signal };
     this.reports++;
@@ -272,8 +277,8 @@ export class Deliveries {
           return await call(once);
         } catch (thrown) {
           const mayHelp = thrown instanceof CorvoError && (thrown.retryable || thrown.outcomeUnknown);
-          if (!isPatient || !mayHelp || thrown.reason === "CANCELLED") throw thrown;
-          await pause(jitteredMs(30, this.w.client.backoff), this.over.signal);
+          if (!keepsTrying || !mayHelp || thrown.reason === "CANCELLED") throw thrown;
+          await pause(jitteredMs(30, this.worker.client.backoff), this.over.signal);
         }
       }
     } finally {
@@ -282,21 +287,21 @@ export class Deliveries {
   }
 
   private readonly onLost = (delivery: Delivery): void => {
-    this.w.keeper.drop(delivery);
+    this.worker.keeper.drop(delivery);
     if (delivery.hasSlot) this.startGrace(delivery);
     else {
       this.waiting = this.waiting.filter((one) => one !== delivery);
       this.forget(delivery);
       this.loop.wake();
     }
-    this.w.tell({ type: "lease_lost", job: delivery.job });
+    this.worker.emit({ type: "lease_lost", job: delivery.job });
   };
 
   /** Drops a job of which the server needs to hear nothing more. */
   forget(delivery: Delivery, event?: WorkerEvent): void {
-    this.w.keeper.drop(delivery);
+    this.worker.keeper.drop(delivery);
     if (this.held.get(delivery.job.id) === delivery) this.held.delete(delivery.job.id);
-    if (event) this.w.tell(event);
+    if (event) this.worker.emit(event);
     if (this.held.size === 0) this.onEmpty?.();
   }
 
@@ -306,7 +311,7 @@ export class Deliveries {
    */
   async finish(): Promise<void> {
     clearTimeout(this.overdueTimer);
-    await this.whenEmpty(this.w.o.shutdownTimeoutMs);
+    await this.whenEmpty(this.worker.options.shutdownTimeoutMs);
     this.isGivingUp = true;
     const by = new CorvoError("the worker stops", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
@@ -318,7 +323,7 @@ export class Deliveries {
   private async giveUp(delivery: Delivery): Promise<void> {
     clearTimeout(delivery.timer);
     if (delivery.state === "lost") return;
-    this.w.tell({ type: "given_up", job: delivery.job });
+    this.worker.emit({ type: "given_up", job: delivery.job });
     // A result that the server has not acknowledged may have reached it.
     if (delivery.state === "finished") return;
     delivery.end(new CorvoError("the worker has stopped", { code: "aborted", reason: "SHUTDOWN" }));

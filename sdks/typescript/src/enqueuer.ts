@@ -153,11 +153,12 @@ export class Enqueuer {
   }
 
   private deliver(entries: readonly Entry[], { enqueueOutcomes, enqueuedJobIds, enqueueErrors }: FrameResponse): void {
-    let refused = 0;
+    let rejected = 0;
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i];
-      if (enqueueOutcomes[i] === EnqueueOutcome.REFUSED) this.retryOrReject([entry], errorOf(enqueueErrors[refused++]));
-      else if (this.settle(entry)) entry.resolve(enqueuedAs(enqueuedJobIds[i - refused], enqueueOutcomes[i]));
+      if (enqueueOutcomes[i] === EnqueueOutcome.REFUSED)
+        this.retryOrReject([entry], errorOf(enqueueErrors[rejected++]));
+      else if (this.settle(entry)) entry.resolve(enqueuedAs(enqueuedJobIds[i - rejected], enqueueOutcomes[i]));
     }
   }
 

@@ -1,4 +1,4 @@
-import { type AckWords, type Artifact, type IterationOptions, usageWords } from "./agent.js";
+import { type AckFields, type Artifact, type IterationOptions, usageWords } from "./agent.js";
 import { jsonText } from "./json.js";
 import { checkedDelayMs } from "./requests.js";
 
@@ -63,7 +63,7 @@ export const agent = {
 
 /** What the server is told about an attempt. `by`: the outcome that the handler chose; undefined: it simply returned or threw. */
 export type Verdict =
-  | { readonly call: "ack"; readonly by?: Ending; readonly words: AckWords }
+  | { readonly call: "ack"; readonly by?: Ending; readonly fields: AckFields }
   | { readonly call: "fail"; readonly by?: Ending; readonly thrown: unknown; readonly how: FailOptions }
   | { readonly call: "release"; readonly by?: Ending; readonly how: ReleaseOptions };
 interface FailOptions {
@@ -95,7 +95,7 @@ export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
     case "release":
       return { call: "release", by, how: { checkpoint: by.checkpoint } };
     default: {
-      const words = () => ({
+      const fields = () => ({
         resultJson: storedJson(by.result, "result"),
         checkpointJson: storedJson(by.checkpoint, "checkpoint"),
         agentStatus: by.kind === "done" && !isAgent ? "" : by.kind,
@@ -106,15 +106,15 @@ export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
           artifacts: by.artifacts?.map(({ name, url }) => ({ name: String(name ?? ""), url: String(url ?? "") })),
         }),
       });
-      return acknowledgement(words, by);
+      return acknowledgement(fields, by);
     }
   }
 }
 
 /** A result that cannot be stored ends the job. Another attempt would repeat the handler's work, and fail in the same way. */
-function acknowledgement(words: () => AckWords, by?: Ending): Verdict {
+function acknowledgement(fields: () => AckFields, by?: Ending): Verdict {
   try {
-    return { call: "ack", by, words: words() };
+    return { call: "ack", by, fields: fields() };
   } catch (thrown) {
     return { call: "fail", by: { kind: "discard", cause: thrown }, thrown, how: { final: true } };
   }

@@ -37,7 +37,7 @@ export class SilenceWatch {
   sent(): void {
     this.waiting++;
     this.silentSinceMs ??= performance.now();
-    this.lookIn(suspectMs);
+    this.scheduleCheck(suspectMs);
   }
 
   /** A request whose caller has given up leaves the node under suspicion, so that short time limits do not hide its silence. */
@@ -48,11 +48,11 @@ export class SilenceWatch {
     this.runningCheck?.abort();
   }
 
-  private lookIn(ms: number): void {
-    this.timer ??= setTimeout(() => void this.look(), ms).unref();
+  private scheduleCheck(ms: number): void {
+    this.timer ??= setTimeout(() => void this.checkIfSuspect(), ms).unref();
   }
 
-  private async look(): Promise<void> {
+  private async checkIfSuspect(): Promise<void> {
     const isSuspect = this.silentSinceMs !== undefined && performance.now() - this.silentSinceMs >= suspectMs;
     if (isSuspect) {
       const other = await this.check();
@@ -62,7 +62,7 @@ export class SilenceWatch {
     this.timer = undefined;
     if (this.silentSinceMs === undefined) return;
     const dueMs = Math.max(1, this.silentSinceMs + suspectMs - performance.now());
-    this.lookIn(isSuspect && dueMs === 1 ? recheckMs : dueMs);
+    this.scheduleCheck(isSuspect && dueMs === 1 ? recheckMs : dueMs);
   }
 
   /** Returns the node to move to, if there is one. */

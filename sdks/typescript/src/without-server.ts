@@ -147,8 +147,8 @@ export async function work<Payload, Result>(
     said.note(jsonText(verdict.how.checkpoint, "checkpoint"), undefined);
     return { ...worked(outcome, ""), delayMs: verdict.how.delayMs };
   }
-  const { resultJson, artifacts = [] } = verdict.words;
-  said.note(verdict.words.checkpointJson ?? "", verdict.words.usage);
+  const { resultJson, artifacts = [] } = verdict.fields;
+  said.note(verdict.fields.checkpointJson ?? "", verdict.fields.usage);
   return { ...worked(outcome, resultJson), artifacts };
 }
 

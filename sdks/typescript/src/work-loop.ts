@@ -5,7 +5,7 @@
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import type { AckBatchItemInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { AckWords } from "./agent.js";
+import type { AckFields } from "./agent.js";
 import { Deliveries, type WorkerParts } from "./deliveries.js";
 import type { Delivery } from "./delivery.js";
 import { type CorvoError, cancelled, toCorvoError } from "./errors.js";
@@ -59,9 +59,9 @@ export class WorkLoop {
   private readonly stopped = new AbortController();
   private readonly ended = new AbortController();
 
-  constructor(private readonly w: WorkerParts) {
-    this.deliveries = new Deliveries(w, {
-      acknowledge: (delivery, words) => this.addAck(delivery, words),
+  constructor(private readonly worker: WorkerParts) {
+    this.deliveries = new Deliveries(worker, {
+      acknowledge: (delivery, fields) => this.addAck(delivery, fields),
       wake: this.wake,
     });
   }
@@ -108,11 +108,11 @@ export class WorkLoop {
     setImmediate(this.step);
   };
 
-  private addAck(delivery: Delivery, words: AckWords): void {
+  private addAck(delivery: Delivery, fields: AckFields): void {
     const { job } = delivery;
-    const item = { jobId: job.id, fence: job.fence, ...words };
-    let textLength = words.resultJson.length + (words.checkpointJson?.length ?? 0) + (words.holdReason?.length ?? 0);
-    if (words.artifacts) textLength += JSON.stringify(words.artifacts).length;
+    const item = { jobId: job.id, fence: job.fence, ...fields };
+    let textLength = fields.resultJson.length + (fields.checkpointJson?.length ?? 0) + (fields.holdReason?.length ?? 0);
+    if (fields.artifacts) textLength += JSON.stringify(fields.artifacts).length;
     this.acks.push({ delivery, item, textLength });
     this.ackTextLength += textLength;
     this.wake();
@@ -121,7 +121,8 @@ export class WorkLoop {
   private readonly step = (): void => {
     this.isScheduled = false;
     if (this.state === "new" || this.state === "ended") return;
-    if (this.w.client.closed) this.stop(cancelled(new Error("the client was closed before its worker was stopped")));
+    if (this.worker.client.closed)
+      this.stop(cancelled(new Error("the client was closed before its worker was stopped")));
     this.deliveries.startWaiting();
     if (!this.isAcking && this.acks.length > 0) {
       const acks = this.takeAcks();
@@ -157,7 +158,7 @@ export class WorkLoop {
 
   /** Sends one frame and acts on its response. Never rejects. */
   private async send(acks: readonly Ack[], fetches: boolean): Promise<void> {
-    const { workerId, hostname, leaseSeconds, waitMs } = this.w.o;
+    const { workerId, hostname, leaseSeconds, waitMs } = this.worker.options;
     const frame = new Frame(acks.length > 0 ? { acks: acks.map(({ item }) => item) } : { waitMs: Math.ceil(waitMs) });
     const { request } = frame;
     request.workerId = workerId;
@@ -187,7 +188,7 @@ export class WorkLoop {
    * Resolves with the error if the frame, or a fetch that is alone in it, was rejected.
    */
   private async exchange(frame: Frame, acks: readonly Ack[]): Promise<CorvoError | undefined> {
-    const { client, keeper, vitals, o } = this.w;
+    const { client, keeper, vitals, options } = this.worker;
     const { freeSlots } = frame.request;
     const { signal } = acks.length > 0 ? this.ended : this.stopped;
     const sentMs = performance.now();
@@ -196,7 +197,7 @@ export class WorkLoop {
         const response = await frame.send(client.routes);
         vitals.set("answeredAtMs", Date.now());
         let { jobs } = response;
-        if (failures > 0 && performance.now() - sentMs > (o.leaseSeconds * 1000) / 3)
+        if (failures > 0 && performance.now() - sentMs > (options.leaseSeconds * 1000) / 3)
           jobs = await keeper.confirmed(jobs, signal);
         if (frame.isCancelled) break;
         if (freeSlots !== undefined) this.hasBacklog = jobs.length >= freeSlots && !response.fetchError;
@@ -226,14 +227,17 @@ export class WorkLoop {
   private async cancelFetch(poll: Frame): Promise<void> {
     const frame = new Frame({ cancelFetch: poll.request.retryId });
     const timer = setTimeout(() => frame.cancel(), cancelFetchMs);
-    await frame.send(this.w.client.routes).catch(() => {}); // without a server, their leases expire
+    await frame.send(this.worker.client.routes).catch(() => {}); // without a server, their leases expire
     clearTimeout(timer);
   }
 
   private backOff(during: "ack" | "fetch", error: CorvoError, failures: number, fetches: boolean, signal: AbortSignal) {
-    const capMs = fetches ? (this.w.o.leaseSeconds * 1000) / triesPerLease : Number.POSITIVE_INFINITY;
-    const retryInMs = Math.max(error.retryAfterMs ?? 0, Math.min(capMs, jitteredMs(failures, this.w.client.backoff)));
-    this.w.tell({ type: "connection_lost", during, error, retryInMs });
+    const capMs = fetches ? (this.worker.options.leaseSeconds * 1000) / triesPerLease : Number.POSITIVE_INFINITY;
+    const retryInMs = Math.max(
+      error.retryAfterMs ?? 0,
+      Math.min(capMs, jitteredMs(failures, this.worker.client.backoff)),
+    );
+    this.worker.emit({ type: "connection_lost", during, error, retryInMs });
     return pause(retryInMs, signal);
   }
 
@@ -255,14 +259,14 @@ export class WorkLoop {
   }
 
   private settle(acks: readonly Ack[], { outcomes, ackErrors }: FrameResponse): void {
-    let refused = 0;
+    let rejected = 0;
     for (let i = 0; i < acks.length; i++) {
       const { delivery } = acks[i];
       const outcome = outcomes[i];
       if (outcome === AckOutcome.ACKED || outcome === AckOutcome.CONTINUED || outcome === AckOutcome.HELD)
         this.deliveries.forget(delivery, { type: "acked", job: delivery.job });
       else if (outcome === AckOutcome.REFUSED)
-        void this.deliveries.fail(delivery, `the result was rejected: ${ackErrors[refused++]?.message}`);
+        void this.deliveries.fail(delivery, `the result was rejected: ${ackErrors[rejected++]?.message}`);
       else if (outcome === AckOutcome.BUDGET_EXCEEDED)
         void this.deliveries.fail(delivery, "the result was rejected: its usage would exceed a budget");
       else this.deliveries.forget(delivery, { type: "ack_refused", job: delivery.job, outcome: AckOutcome[outcome] });
@@ -271,8 +275,8 @@ export class WorkLoop {
 
   /** Returns the queues in the order in which the server is to try them. */
   private queues(): string[] {
-    const names = [...this.w.handlings.keys()];
-    if (this.w.o.order === "strict" || names.length === 1) return names;
+    const names = [...this.worker.handlings.keys()];
+    if (this.worker.options.order === "strict" || names.length === 1) return names;
     const first = this.turn++ % names.length;
     return [...names.slice(first), ...names.slice(0, first)];
   }

@@ -57,17 +57,17 @@ export class Worker {
   private readonly keeper: LeaseKeeper;
   private readonly schedules: ScheduleSet;
   private readonly loop: WorkLoop;
-  private readonly o: ResolvedWorkerOptions;
+  private readonly options: ResolvedWorkerOptions;
 
   constructor(
     private readonly client: CorvoClient,
     options: WorkerOptions = {},
   ) {
-    this.o = resolveWorkerOptions(options);
+    this.options = resolveWorkerOptions(options);
     this.schedules = new ScheduleSet(options.scheduleSet);
-    const { leaseSeconds, health, concurrency } = this.o;
+    const { leaseSeconds, health, concurrency } = this.options;
     this.vitals.set("slots", concurrency);
-    const tell = (event: WorkerEvent): void => this.tell(event);
+    const emit = (event: WorkerEvent): void => this.emit(event);
     const facts = (): WorkerFacts | undefined => this.facts();
     this.keeper = new LeaseKeeper(
       client,
@@ -75,12 +75,12 @@ export class Worker {
       { leaseMs: leaseSeconds * 1000, health, facts },
       {
         ordered: (order) => this.obey(order),
-        blocked: (jobs, forMs) => tell({ type: "blocked", jobs, forMs }),
-        failed: (error) => tell({ type: "connection_lost", during: "heartbeat", error, retryInMs: 0 }),
+        blocked: (jobs, forMs) => emit({ type: "blocked", jobs, forMs }),
+        failed: (error) => emit({ type: "connection_lost", during: "heartbeat", error, retryInMs: 0 }),
       },
     );
-    const { o, handlings, middleware, keeper, vitals } = this;
-    this.loop = new WorkLoop({ client, o, handlings, middleware, keeper, vitals, tell });
+    const { handlings, middleware, keeper, vitals } = this;
+    this.loop = new WorkLoop({ client, options: this.options, handlings, middleware, keeper, vitals, emit });
   }
 
   /**
@@ -102,7 +102,7 @@ export class Worker {
     this.handlings.set(queue, {
       handler: handler as Handler<unknown, unknown>,
       schema: typeof job === "string" ? undefined : job.schema,
-      onError: async (error, context) => (await onError?.(error, context)) ?? this.o.onError?.(error, context),
+      onError: async (error, context) => (await onError?.(error, context)) ?? this.options.onError?.(error, context),
       timeoutMs,
     });
     if (this.ran) {
@@ -128,9 +128,9 @@ export class Worker {
     if (this.handlings.size === 0) throw new Error("a worker needs at least one handler: worker.handle(job, …)");
     this.ran = true;
     this.loop.deliveries.keepContext();
-    const endSignals = this.o.signals ? stopOnSignal(this.stop) : undefined;
+    const endSignals = this.options.signals ? stopOnSignal(this.stop) : undefined;
     const declaring = this.schedules.run(this.client, (error, retryInMs) =>
-      this.tell({ type: "connection_lost", during: "schedules", error, retryInMs }),
+      this.emit({ type: "connection_lost", during: "schedules", error, retryInMs }),
     );
     declaring.catch(this.stop);
     try {
@@ -168,7 +168,7 @@ export class Worker {
     this.heard = true;
     if (order === this.order || this.loop.isStopping) return;
     this.order = order;
-    this.tell({ type: "ordered", order });
+    this.emit({ type: "ordered", order });
     if (order === "stop") this.stop();
     this.loop.isQuiet = order !== "";
     this.loop.wake();
@@ -183,7 +183,7 @@ export class Worker {
 
   /** What the server lists about this worker. Queues that are too long to be said are left out: a heartbeat must never be refused for them. */
   private facts(): WorkerFacts | undefined {
-    const { workerId, hostname, version, concurrency } = this.o;
+    const { workerId, hostname, version, concurrency } = this.options;
     if (workerId === "") return undefined;
     const queues = [...this.handlings.keys()];
     // The server puts the namespace before each.
@@ -200,10 +200,10 @@ export class Worker {
     };
   }
 
-  private tell(event: WorkerEvent): void {
+  private emit(event: WorkerEvent): void {
     this.vitals.count(event.type);
     try {
-      this.o.onEvent(event);
+      this.options.onEvent(event);
     } catch (thrown) {
       // A listener's mistake must not stop the work; it is reported nowhere else.
       process.emitWarning(`onEvent threw: ${describe(thrown).error}`, "CorvoWarning");
