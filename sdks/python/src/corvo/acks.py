@@ -25,13 +25,16 @@ def _storable(text: str, what: str) -> str:
 
 def ack_item(job: Any, outcome: Done | Continue | Hold, encode: Callable[[Any], str]) -> pb.AckBatchItem:
     """The acknowledgement of a job. Raises if the result has no JSON or is too large."""
+    result_json = "" if outcome.result is MISSING else _storable(encode(outcome.result), "result")
     is_agent = job.agent is not None
+    if type(outcome) is Done and not (is_agent or outcome.usage or outcome.artifacts) and outcome.checkpoint is MISSING:
+        # Nearly every job ends like this, and protobuf spends time on each field that it is given.
+        return pb.AckBatchItem(job_id=job.id, fence=job.fence, result_json=result_json)
     status = {Done: "done", Continue: "continue", Hold: "hold"}[type(outcome)]
-    result = outcome.result
     return pb.AckBatchItem(
         job_id=job.id,
         fence=job.fence,
-        result_json="" if result is MISSING else _storable(encode(result), "result"),
+        result_json=result_json,
         checkpoint_json=_storable(optional_json(outcome.checkpoint, "checkpoint"), "checkpoint"),
         agent_status="" if status == "done" and not is_agent else status,
         hold_reason=outcome.reason if isinstance(outcome, Hold) else "",

@@ -6,6 +6,7 @@ what a client of the Connect protocol needs.
 
 from __future__ import annotations
 
+import re
 from collections.abc import AsyncIterator
 from functools import lru_cache
 
@@ -14,6 +15,9 @@ from .sockets import Socket, WaitPolicy
 Metadata = tuple[tuple[str, str], ...]
 Body = bytes | AsyncIterator[bytes]
 _HEAD_BYTES_MAX = 65_536
+_USED_HEADERS = re.compile(
+    r"\r\n(content-type|content-length|transfer-encoding|connection|corvo-leader):([^\r]*)", re.I
+)
 _HTTP2_SETTINGS = b"\x04"
 """The type of the frame that an HTTP/2 server sends first. It is the fourth byte."""
 
@@ -49,7 +53,7 @@ class Http1:
         """The unread bytes of the body, or of its current chunk. None: the body ends with the connection."""
 
     async def request(self, path: str, headers: Metadata, body: Body, policy: WaitPolicy) -> tuple[int, dict[str, str]]:
-        """Sends a request, and returns the status and the headers of the response, with names in lower case."""
+        """Sends a request, and returns the response's status and its `_USED_HEADERS`, with names in lower case."""
         self.reusable, self._keep_alive = False, True
         head = f"POST {path} HTTP/1.1\r\nhost: {self._authority}\r\n{header_lines(headers)}"
         if isinstance(body, bytes):
@@ -88,18 +92,15 @@ class Http1:
             if self._buffer[3:4] == _HTTP2_SETTINGS:
                 raise OnlyHttp2Error("it accepts only HTTP/2")
             raise ConnectionError("the response is not HTTP; check whether the URL needs https")
-        first, *lines = (await self._until(b"\r\n\r\n", policy)).decode("latin-1").split("\r\n")
-        headers = {}
-        for line in lines:
-            name, _, value = line.partition(":")
-            headers[name.lower()] = value.strip()
-        status = _number(first[9:12], 10)
+        head = (await self._until(b"\r\n\r\n", policy)).decode("latin-1")
+        headers = {name.lower(): value.strip() for name, value in _USED_HEADERS.findall(head)}
+        status = _number(head[9:12], 10)
         if status < 200:
             return await self._response(policy)
         self._chunked = "chunked" in headers.get("transfer-encoding", "").lower()
         length = headers.get("content-length")
         self._left = 0 if self._chunked else None if length is None else _number(length, 10)
-        if not first.startswith("HTTP/1.1") or "close" in headers.get("connection", "").lower():
+        if not head.startswith("HTTP/1.1") or "close" in headers.get("connection", "").lower():
             self._keep_alive = False
         return status, headers
 

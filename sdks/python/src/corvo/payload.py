@@ -47,6 +47,8 @@ class _Unsupported(Exception):
 
 def json_text(value: object, what: str) -> str:
     """JSON of a value. Raises `TypeError` or `ValueError`, with `what`, if it has none."""
+    if value is None:  # the result of most handlers
+        return "null"
     try:
         text = _ENCODER.encode(value)
         if not text.isascii():
