@@ -48,7 +48,7 @@ async def attempt(
     for one in reversed(middleware):
         step = _wrapped(one, job, step)
     try:
-        with in_trace(job.queue, job.id, job.attempt, job.traceparent or ""):
+        with in_trace(job):
             returned = await step()
     except Outcome as outcome:
         return outcome
@@ -65,7 +65,8 @@ async def attempt(
 
 async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], around: AroundJob | None = None) -> Any:
     """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
-    given = job if definition.is_async else job.for_thread()
+    is_job_used = around or definition.takes == 2
+    given = job.for_thread() if is_job_used and not definition.is_async else job
     with around(given) if around else nullcontext():
         returned = definition(*(job.payload, given)[: definition.takes])
         return await returned if definition.is_async else returned

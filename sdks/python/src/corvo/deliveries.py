@@ -201,6 +201,7 @@ class Deliveries:
     def _release(self, delivery: _Delivery) -> None:
         """The server has heard the end of a job, or does not want to hear it."""
         job_id = delivery.job.id
+        delivery.standing.lose = lambda: None  # breaks a reference cycle, so that the payload is freed at once
         if self._held.get(job_id) is delivery:
             del self._held[job_id]
         if self.leases.get(job_id) == (delivery.job.fence, delivery.standing):

@@ -7,8 +7,10 @@ import contextvars
 import queue
 import threading
 import time
+from collections import deque
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
@@ -98,6 +100,8 @@ class Threads:
         self._work: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
         self._idle = 0
         self._count = 0
+        self._results: deque[Callable[[], None]] = deque()
+        self._is_loop_woken = False
 
     async def run(self, function: Callable[..., T], *arguments: Any) -> T:
         """The result of a function that runs in a thread, with the context variables of the caller."""
@@ -118,10 +122,6 @@ class Threads:
         """Runs a function in a thread, and then calls `done` on the event loop with its result or its exception."""
         loop, context = asyncio.get_running_loop(), contextvars.copy_context()
 
-        def settle(value: Any, error: BaseException | None) -> None:
-            self._idle += 1
-            done(value, error)
-
         def work() -> None:
             value: Any = None
             error: BaseException | None = None
@@ -132,7 +132,10 @@ class Threads:
                 error.__cause__ = stop
             except BaseException as thrown:  # noqa: BLE001 - raised where the result is awaited
                 error = thrown
-            post(loop, settle, value, error)
+            self._results.append(partial(done, value, error))
+            if not self._is_loop_woken:  # waking the loop takes a system call, so results share one
+                self._is_loop_woken = True
+                post(loop, self._deliver_results)
 
         if self._idle > 0:
             self._idle -= 1
@@ -140,6 +143,12 @@ class Threads:
             self._count += 1
             threading.Thread(target=self._serve, name=f"{self._name}-{self._count}", daemon=True).start()
         self._work.put(work)
+
+    def _deliver_results(self) -> None:
+        self._is_loop_woken = False
+        while self._results:
+            self._idle += 1
+            self._results.popleft()()
 
     def close(self) -> None:
         """Lets idle threads end."""

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import Any
+from contextlib import AbstractContextManager, nullcontext
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from .fetched_job import FetchedJob
 
 
 def _api() -> Any:
@@ -22,27 +24,25 @@ def active_traceparent() -> str:
     return f"00-{span.trace_id:032x}-{span.span_id:016x}-{span.trace_flags:02x}" if span.is_valid else ""
 
 
-@contextmanager
-def in_trace(queue: str, job_id: str, attempt: int, traceparent: str) -> Iterator[None]:
-    """A span around a handler that continues the trace of the job."""
+def in_trace(job: FetchedJob[Any]) -> AbstractContextManager[Any]:
+    """Returns a span for a handler, which continues the trace of the job."""
     api = _api()
     if api is None:
-        yield
-        return
+        return nullcontext()
     context = None
-    parts = traceparent.split("-")
+    parts = (job.traceparent or "").split("-")
     if len(parts) == 4:
         flags = api.TraceFlags(int(parts[3], 16))
         parent = api.SpanContext(int(parts[1], 16), int(parts[2], 16), is_remote=True, trace_flags=flags)
         context = api.set_span_in_context(api.NonRecordingSpan(parent))
     attributes = {
         "messaging.system": "corvo",
-        "messaging.destination.name": queue,
-        "messaging.message.id": job_id,
-        "corvo.attempt": attempt,
+        "messaging.destination.name": job.queue,
+        "messaging.message.id": job.id,
+        "corvo.attempt": job.attempt,
     }
     tracer = api.get_tracer("corvo")
-    with tracer.start_as_current_span(
-        f"{queue} process", context=context, kind=api.SpanKind.CONSUMER, attributes=attributes
-    ):
-        yield
+    span: AbstractContextManager[Any] = tracer.start_as_current_span(
+        f"{job.queue} process", context=context, kind=api.SpanKind.CONSUMER, attributes=attributes
+    )
+    return span
