@@ -12,6 +12,8 @@ const password = "the password of the walk";
 /** Methods whose requests contain names in JSON text. */
 const withJson = accesses.filter(({ method, action }) => action !== "read" && fieldsThatName(method.input, Names.json));
 
+const ofSchedules = ["PutSchedule", "DeclareSchedules"];
+
 // REST has its own decoder. All other protocols give the same bytes to the handlers.
 const cases = layouts.flatMap((layout) =>
   scaled<readonly TransportName[]>(["connect", "rest"], transports).map((transport) => ({ layout, transport })),
@@ -61,7 +63,11 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
         if (field.name === "cron") return "0 0 1 1 *";
         return field.name === "job_id" ? leased : undefined;
       });
-      if (access.method.name === "PutSchedule") await fresh.rest.post(`schedules/${own}/run`, {}, headers);
+      if (ofSchedules.includes(access.method.name)) {
+        await fresh.rest.post(`schedules/${own}/run`, {}, headers);
+        for (const kind of ["schedule-sets", "schedules"])
+          await fresh.rest.call("DELETE", `${kind}/${own}`, undefined, headers);
+      }
       return answer;
     };
   });
@@ -90,7 +96,7 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
       const key = await keyOf(namespace);
       // A job can only depend on earlier IDs, and each shard counts for itself, so the caller's shard has to be ahead.
       await fresh.rest.post("enqueue/batch", { jobs: Array(100).fill({ queue: "earlier" }) }, { "x-api-key": key });
-      for (const access of methods.filter(({ method }) => !["PutSchedule", "Step"].includes(method.name))) {
+      for (const access of methods.filter(({ method }) => ![...ofSchedules, "Step"].includes(method.name))) {
         const theirs: string = (await fresh.rest.post("enqueue", { queue: "mail" }, { "x-api-key": acme })).json.job_id;
         const never = `job_${"0".repeat(16)}${theirs.slice(20)}`;
         const seen = [];

@@ -86,6 +86,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   }
   if (s.answering && acked > 0) putInt32(w, LifecycleStreamResponseTag.acked, acked);
 
+  let hasJobs = false;
   for (i = 0; i < enqueues; i++) {
     const inserted = enqueueItem(s, r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]);
     if ("refused" in inserted) {
@@ -93,6 +94,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
       fail("enqueue", LifecycleStreamResponseTag.enqueueErrors, inserted);
       continue;
     }
+    hasJobs = true;
     enqueueOutcomes[i] = inserted.outcome;
     if (s.answering) putJobIdField(w, LifecycleStreamResponseTag.enqueuedJobIds, inserted.createdMs, inserted.seq);
   }
@@ -101,7 +103,7 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   if (error !== "") putText(w, LifecycleStreamResponseTag.error, error);
   putPackedInt32(w, LifecycleStreamResponseTag.outcomes, ackOutcomes, acksDone);
   putPackedInt32(w, LifecycleStreamResponseTag.enqueueOutcomes, enqueueOutcomes, enqueues);
-  if (enqueues > 0) putUint64(w, LifecycleStreamResponseTag.logIndex, s.appliedIndex);
+  if (hasJobs) putUint64(w, LifecycleStreamResponseTag.logIndex, s.appliedIndex);
   return undefined;
 }
 
