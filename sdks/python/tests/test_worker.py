@@ -28,6 +28,19 @@ class Resize:
     width: int = 64
 
 
+async def test_a_result_at_the_shutdown_deadline_is_sent(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def last() -> None:
+        worker.stop()
+        await asyncio.sleep(0)
+
+    await client.enqueue(last, None)
+    events = Events()
+    worker = corvo.Worker(client, [last], concurrency=1, shutdown_timeout=0, signals=False, on_event=events)
+    await worker.run()
+    assert events.types() == ["started", "acked"]
+
+
 async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def resize(task: Resize) -> Resize:

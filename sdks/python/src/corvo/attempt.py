@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import traceback
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from typing import Any
 
 from .delivery import Job, SyncJob
@@ -17,7 +17,9 @@ from .trace import in_trace
 Next = Callable[[], Awaitable[Any]]
 Middleware = Callable[[Job[Any, Any], Next], Awaitable[Any]]
 """`async def m(job, call_next)` calls the handler by `await call_next()`, and returns the result of the attempt."""
-AroundJob = Callable[[Job[Any, Any] | SyncJob[Any, Any]], AbstractContextManager[Any]]
+AroundJob = Callable[
+    [Job[Any, Any] | SyncJob[Any, Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
+]
 """Makes a context manager that is entered around a handler, on the handler's own thread. See `Worker`."""
 Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
@@ -67,7 +69,11 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
     """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
     is_job_used = around or definition.takes == 2
     given = job.for_thread() if is_job_used and not definition.is_async else job
-    with around(given) if around else nullcontext():
+    manager: Any = around(given) if around else nullcontext()
+    if around and definition.is_async and hasattr(manager, "__aenter__"):
+        async with manager:
+            return await call_handler(definition, job)
+    with manager:
         returned = definition(*(job.payload, given)[: definition.takes])
         return await returned if definition.is_async else returned
 

@@ -34,6 +34,8 @@ from .worker_options import WorkerEvent, WorkerOptions
 _LAST_WORDS_S = 2.0
 """For handlers that save where they are, after the worker's time to stop is over."""
 _LAST_REPORTS_S = 5.0
+_LAST_ACKS_S = 1.0
+"""For the results of jobs that finished just before the worker's time to stop was over."""
 _UNACKED_MAX = 2_000
 """With so many results, failures and releases without an answer, a worker fetches nothing."""
 _ACKED = frozenset({pb.ACK_OUTCOME_ACKED, pb.ACK_OUTCOME_CONTINUED, pb.ACK_OUTCOME_HELD})
@@ -131,6 +133,8 @@ class Deliveries:
         """Starts handlers as long as slots are free, and has more jobs fetched."""
         while self._ready and self.running < self._options.concurrency:
             self._context.copy().run(self._start, self._ready.popleft())  # the caller may be the end of another job
+        if self._finishing and not self.running and not self._held:
+            self._stop()
         self.frames.wake()
         self._changed.set()
 
@@ -354,16 +358,21 @@ class Deliveries:
         self.error = self.error or error
         self._stop()
 
+    def wind_down(self) -> None:
+        """Starts no more jobs, and stops the worker when the running ones have finished."""
+        self._finishing = True
+        while self._ready:
+            self._report(self._ready.pop(), Unstarted())
+        self.frames.stop_waiting()
+        self.proceed()
+
     async def finish(self) -> None:
         """Gives back the jobs that have not started, and lets the others finish.
 
         After `shutdown_timeout`, their handlers are cancelled, and what still runs is given back too.
         """
-        self._finishing = True
         deadline = time.monotonic() + self._options.shutdown_timeout
-        while self._ready:
-            self._report(self._ready.pop(), Unstarted())
-        self.frames.stop_waiting()
+        self.wind_down()
         # Otherwise it could fetch what is given back.
         await until(self._changed, lambda: not self.frames.is_fetching, _LAST_REPORTS_S)
         await until(self._changed, lambda: not self._held, deadline - time.monotonic())
@@ -377,6 +386,7 @@ class Deliveries:
             if not delivery.finished and self._held.get(delivery.job.id) is delivery:
                 self._report(delivery, Release())
         await until(self._changed, lambda: not self._reports and not (left and self._held), _LAST_REPORTS_S)
+        await until(self._changed, lambda: not self._held, _LAST_ACKS_S)
 
     def end(self) -> None:
         """Breaks off what still tries to reach the server."""

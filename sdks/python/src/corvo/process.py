@@ -202,15 +202,17 @@ def _do_jobs(pipe: Pipe, standing: Standing) -> None:
             module, name, message, pickled_hook = pipe.recv()
         except EOFError:
             return
+        around = pickle.loads(pickled_hook)  # first, because Django's hook sets up what the import below needs
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
-        around = pickle.loads(pickled_hook)  # after the import above, which may set up what the hook needs
         wire = _Forwarding(pipe)
         connection = Connection(wire, tries=1)
         standing.acknowledged = False
         job: Job[Any, Any] = Job(
             FetchBatchJob.FromString(message), definition.payload.decode, connection, None, standing
         )
-        outcome = asyncio.run(attempt(definition, job, partial(call_handler, around=around)))
+        work = attempt(definition, job, partial(call_handler, around=around))
+        # Under a running event loop, a `def` handler could use neither `asyncio.run` nor Django's ORM.
+        outcome = asyncio.run(work) if definition.is_async else run(work)
         wire.end()
         if standing.cancelled and isinstance(outcome, Failed):  # also if the signal did not come from the worker
             outcome = Release()

@@ -99,6 +99,8 @@ class JobError:
     error: str
     backtrace: str | None
     created_at: datetime | None
+    worker_id: str | None
+    started_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)

@@ -79,7 +79,7 @@ class Worker:
             around_job: Takes the job and returns a context manager, which the worker enters around each handler on the
                 handler's own thread or process. Use it for thread-local state, such as Django's database connections.
                 It gets a `SyncJob` for a `def` handler, and a `Job` for an `async def` handler, where it runs on the
-                event loop. An exception from it fails the attempt.
+                event loop and may be an asynchronous context manager. An exception from it fails the attempt.
             on_error: For exceptions for which the job has no rule. See `job`.
             on_event: Called from several threads. Default: logs warnings with the logger `corvo`.
 
@@ -146,6 +146,16 @@ class Worker:
             self._stopping.set()
         else:
             post(self._loop, self._stopping.set)
+
+    def wind_down(self) -> None:
+        """Like `stop`, but running jobs may take as long as they need, until `stop` or a signal starts the time limit.
+
+        Call it on the event loop of `run`.
+        """
+        if self._jobs:
+            self._jobs.wind_down()
+        else:
+            self.stop()
 
     async def run(self) -> None:
         """Works until `stop`, SIGTERM or SIGINT, and survives any outage of the server. Can be called once.
