@@ -52,6 +52,9 @@ interface Skipping {
 export const redisServer = (context: Skipping): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
 
+export const python313 = (context: TestContext): Promise<string> =>
+  findProgram(context, ["python3.13", "--version"], "python=3.13");
+
 /**
  * Finds `prometheus` or `promtool` on the PATH, or takes it from Debian's package. The package is only unpacked into the
  * cache, because installing it would start a service. Without apt, the test is skipped.

@@ -1,13 +1,15 @@
-import { type SpawnOptions, spawn } from "node:child_process";
+import { type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { startPostgres } from "../../conformance/outbox/postgres.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { scaled } from "../../tools/scale.js";
 import { bytecodeCache, environment, folder, here, prepare, wheels } from "./environment.mjs";
 
+const DATABASE_URL = await startPostgres();
 let python: string;
 const temporary = mkdtempSync(join(tmpdir(), "corvo-python-"));
 // The first run installs packages, which can take minutes.
@@ -36,7 +38,9 @@ test("types and style are right", async () => {
 }, 600_000);
 
 test("its own tests pass against real servers", async () => {
-  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider"]);
+  const env = { ...environment(), ...smallFilesEnv, DATABASE_URL };
+  // Without `norecursedirs`, pytest also finds the tests of Django, which need that database.
+  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-o", "norecursedirs="], { env });
   expect(output).not.toMatch(/skipped|xfailed/);
 }, 600_000);
 
@@ -48,6 +52,9 @@ test("the built package runs the sdist's example in an empty environment", async
     expect.stringMatching(/^corvo_sdk-.*-py3-none-any\.whl$/),
     expect.stringMatching(/^corvo_sdk-.*\.tar\.gz$/),
   ]);
+  expect(await run(python, ["-m", "zipfile", "--list", join(temporary, wheel)])).toContain(
+    "corvo/django/management/commands/corvo_worker.py",
+  );
   await run("tar", ["-xzf", sdist, "--strip-components=1"], { cwd: temporary });
   const server = await serveInRealTime();
   try {
@@ -64,6 +71,12 @@ test("the built package runs the sdist's example in an empty environment", async
         env: { ...options.env, ...bytecodeCache },
       });
       expect(await run(join(empty, "bin", "python"), [join("examples", "first.py")], options)).toBe("64-cat.png\n");
+      // pip wrote its own Python into the script's first line. The empty environment has no watchfiles.
+      const worker = [join(empty, "bin", "corvo-worker"), "examples.first", "--reload"];
+      expect(spawnSync(join(empty, "bin", "python"), worker, { ...options, encoding: "utf8" })).toMatchObject({
+        status: 1,
+        stderr: "corvo-worker: error: --reload needs the package watchfiles: pip install 'corvo-sdk[reload]'\n",
+      });
     }
   } finally {
     await server.stop();

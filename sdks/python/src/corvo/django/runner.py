@@ -1,0 +1,93 @@
+"""Runs Django tasks as Corvo jobs."""
+
+from __future__ import annotations
+
+import traceback
+from contextlib import suppress
+from typing import Any
+
+from django.utils import timezone
+
+from ..attempt import judged
+from ..delivery import SyncJob
+from ..errors import CorvoError
+from ..job import JobDefinition, OnError, job
+from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, text_of
+from .backend import Backend, InvalidTask, Status, add_history, base, signals, update
+
+
+class TaskRunner:
+    """The handler of a backend's queues. Asynchronous tasks run in a thread too, each with its own event loop."""
+
+    def __init__(self, backend: Backend, worker_id: str, on_error: OnError | None) -> None:
+        self._backend = backend
+        self._worker_id = worker_id
+        self._on_error = on_error
+
+    def job_for(self, queue: str) -> JobDefinition[Any, Any]:
+        """Returns the definition that runs the tasks of a queue."""
+        return job(queue)(self._run)
+
+    def _run(self, payload: Any, delivery: SyncJob[Any, Any]) -> Any:
+        try:
+            result = self._backend.result_for(delivery.id, delivery.queue, payload)
+        except InvalidTask as error:
+            raise Discard(_with_class(error)) from error
+        self._start(result, delivery)
+        task, sender = result.task, type(self._backend)
+        context = [base.TaskContext(task_result=result)] if task.takes_context else []
+        signals.task_started.send_robust(sender, task_result=result)
+        try:
+            value = base.normalize_json(task.call(*context, *result.args, **result.kwargs))
+        except BaseException as error:  # noqa: BLE001 - even `sys.exit` fails only this task
+            outcome = self._outcome_of(error)
+            _record(result, outcome, is_last_attempt=delivery.attempt >= delivery.max_attempts)
+            signals.task_finished.send_robust(sender, task_result=result)  # here, receivers can use `sys.exc_info`
+            return outcome
+        update(result, status=Status.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
+        signals.task_finished.send_robust(sender, task_result=result)
+        return value
+
+    def _start(self, result: Any, delivery: SyncJob[Any, Any]) -> None:
+        if delivery.attempt > 1:
+            with suppress(CorvoError):  # the task can run without the errors of earlier attempts
+                add_history(result, self._backend.client.job(delivery.id))
+        earlier = (result.worker_ids + [""] * delivery.attempt)[: delivery.attempt - 1]
+        now = timezone.now()
+        update(result, status=Status.RUNNING, worker_ids=[*earlier, self._worker_id])
+        update(result, started_at=result.started_at or now, last_attempted_at=now)
+
+    def _outcome_of(self, error: BaseException) -> Outcome:
+        """A task can raise `Retry`, `Discard`, `Snooze`, `Release` or `Cancel`. Any other exception is a failure."""
+        outcome: BaseException = error
+        if isinstance(error, Exception) and not isinstance(error, Outcome):
+            outcome = judged(error, [self._on_error])
+        if isinstance(outcome, (Snooze, Release, Cancel)):
+            return outcome
+        if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):
+            error = outcome.error  # it differs if `on_error` itself has failed
+        # These two carry both a text for the server and the exception, and `Retry()` uses the job's back-off.
+        failure = (
+            Discard() if isinstance(outcome, Discard) else Retry(outcome.after if isinstance(outcome, Retry) else None)
+        )
+        failure.reason, failure.__cause__ = _with_class(error), error
+        return failure
+
+
+def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:
+    """Shows in the `TaskResult` what the server will make of an attempt that did not succeed."""
+    if isinstance(outcome, (Retry, Discard)) and (error := outcome.__cause__):
+        text = "".join(traceback.format_exception(error))
+        result.errors.append(base.TaskError(exception_class_path=_class_path(error), traceback=text))
+    if isinstance(outcome, (Discard, Cancel)) or (isinstance(outcome, Retry) and is_last_attempt):
+        update(result, status=Status.FAILED, finished_at=timezone.now())
+    else:
+        update(result, status=Status.READY)
+
+
+def _class_path(error: BaseException) -> str:
+    return f"{type(error).__module__}.{type(error).__qualname__}"
+
+
+def _with_class(error: BaseException) -> str:
+    return f"{_class_path(error)}: {text_of(error)}".removesuffix(": ")

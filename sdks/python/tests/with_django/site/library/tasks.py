@@ -1,0 +1,74 @@
+import sys
+
+from asgiref.sync import sync_to_async
+from django.contrib.contenttypes.models import ContentType  # noqa: F401 - a model needs `django.setup`
+from django.db import connection
+from django.dispatch import receiver
+
+import corvo
+from corvo.django import framework
+
+task, signals = framework.module().task, framework.module("signals")
+
+
+@receiver([signals.task_started, signals.task_finished])
+def print_signal(sender, signal, task_result, **_):
+    name = "started" if signal is signals.task_started else "finished"
+    print("signal", task_result.id, sender.__name__, name, task_result.status, sys.exc_info()[0])
+
+
+@task
+def add(a, b):
+    return a + b
+
+
+@task
+async def echo(value):
+    return value
+
+
+@task
+def fail():
+    raise ValueError("no")
+
+
+@task(backend="retrying", takes_context=True)
+def flaky(context, then):
+    if context.attempt == 1:
+        raise KeyError("first")
+    if then == "discard":
+        raise corvo.Discard("enough")
+    return [context.attempt, context.task_result.errors[0].exception_class_path]
+
+
+def session(statement="SELECT 1"):
+    """Returns the ID of the PostgreSQL process that serves this thread."""
+    with connection.cursor() as cursor:
+        cursor.execute(statement)
+        cursor.execute("SELECT pg_backend_pid()")
+        return cursor.fetchone()[0]
+
+
+@task
+def query(statement="SELECT 1"):
+    return session(statement)
+
+
+@task
+async def query_async():
+    return await sync_to_async(session)()
+
+
+@corvo.job("thread")
+def in_thread() -> int:
+    return session()
+
+
+@corvo.job("loop")
+async def on_loop() -> int:
+    return await sync_to_async(session)()
+
+
+@corvo.job("process", process=True)
+def in_process() -> int:
+    return session()

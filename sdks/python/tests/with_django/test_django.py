@@ -1,0 +1,291 @@
+"""The backend and its worker, with a real Corvo server and the PostgreSQL at DATABASE_URL."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import socket
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
+from datetime import UTC, datetime, timedelta
+from importlib import import_module
+from pathlib import Path
+
+import django
+import psycopg
+import pytest
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management import CommandError, call_command
+from django.core.management.base import SystemCheckError
+from django.db import connection, transaction
+from django.test import override_settings
+from programs import EXAMPLES, blocks_of, python, request
+from real_server import RealServer
+from scale import scaled
+
+import corvo
+from corvo.django import add_to_outbox, framework
+
+SITE = Path(__file__).parent / "site"
+exceptions = framework.module("exceptions")
+
+
+@pytest.fixture(scope="module")
+def tasks(server: RealServer):
+    """Sets up Django in this process, and gives the module with the tasks."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(SITE)
+        patch.setenv("DJANGO_SETTINGS_MODULE", "library.settings")
+        patch.setenv("CORVO_SERVER", server.url)
+        django.setup()
+        yield import_module("library.tasks")
+
+
+@pytest.fixture(scope="module")
+def log(tasks, tmp_path_factory):
+    """Runs a worker with a single thread, and gives the file with its output."""
+    path = tmp_path_factory.mktemp("worker") / "log"
+    flags = ["--concurrency", "1", "--queues", "default,thread,loop,process", "--worker-id", "w1"]
+    with path.open("w") as file:
+        worker = subprocess.Popen([sys.executable, "-u", SITE / "manage.py", "corvo_worker", *flags], stdout=file)
+        yield path
+        worker.terminate()
+        assert worker.wait(60) == 0
+
+
+@pytest.fixture
+def finish(log: Path, server: RealServer):
+    """Waits for a task, and returns its refreshed result."""
+    with corvo.connect_sync(server.url) as client:
+
+        def wait(result):
+            client.finished(result.id, timeout=60)
+            result.refresh()
+            return result
+
+        yield wait
+
+
+def signals_of(log: Path, result) -> list[str]:
+    prefix = f"signal {result.id} Backend "
+    return [line.removeprefix(prefix) for line in log.read_text().splitlines() if line.startswith(prefix)]
+
+
+def test_the_expected_framework_is_used() -> None:
+    assert os.environ.get("TASKS_FRAMEWORK", "django_tasks") == framework.PACKAGE
+
+
+def test_a_task_returns_its_value(tasks, finish, log: Path) -> None:
+    enqueued = []
+
+    def remember(task_result, **_) -> None:
+        enqueued.append((task_result.id, task_result.status))
+
+    tasks.signals.task_enqueued.connect(remember)
+    result = finish(tasks.add.enqueue(2, b=3))
+    assert (result.status, result.return_value, result.attempts, result.errors) == ("SUCCESSFUL", 5, 1, [])
+    assert result.enqueued_at <= result.started_at + timedelta(seconds=1)
+    assert result.started_at == result.last_attempted_at <= result.finished_at
+    read = tasks.add.get_result(result.id)
+    assert (read.args, read.kwargs, read.task) == ([2], {"b": 3}, tasks.add)
+    assert enqueued == [(result.id, "READY")]
+    assert signals_of(log, result) == ["started RUNNING None", "finished SUCCESSFUL None"]
+
+
+@pytest.mark.parametrize("value", [None, {}, [], "", 0, {"ü": [1.5, None]}])
+async def test_an_asynchronous_task_returns_any_value(tasks, finish, value) -> None:
+    result = finish(await tasks.echo.aenqueue(value))
+    assert (await tasks.echo.aget_result(result.id)).return_value == value
+
+
+def test_a_failure_keeps_its_class_and_is_not_retried(tasks, finish, log: Path) -> None:
+    result = finish(tasks.fail.enqueue())
+    assert (result.status, result.worker_ids) == ("FAILED", ["w1"])
+    assert result.finished_at
+    (error,) = result.errors
+    assert error.exception_class is ValueError
+    assert 'raise ValueError("no")' in error.traceback
+    assert tasks.fail.get_backend().client.job(result.id).errors[0].error == "builtins.ValueError: no"
+    assert signals_of(log, result) == ["started RUNNING None", "finished FAILED <class 'ValueError'>"]
+
+
+def test_retries(tasks, finish, log: Path) -> None:
+    result = finish(tasks.flaky.enqueue("succeed"))
+    assert (result.return_value, result.attempts) == ([2, "builtins.KeyError"], 2)
+    assert result.started_at <= result.last_attempted_at
+    assert [line.split()[1] for line in signals_of(log, result)] == ["RUNNING", "READY", "RUNNING", "SUCCESSFUL"]
+    assert tasks.flaky.get_result(result.id).backend == "retrying"
+    result = finish(tasks.flaky.enqueue("discard"))
+    assert (result.status, [error.exception_class for error in result.errors]) == ("FAILED", [KeyError, corvo.Discard])
+
+
+@pytest.mark.parametrize("path", ["os.system", "library.tasks.session", "library.gone.add", "unloaded.run", 7])
+def test_a_payload_that_is_not_a_task_runs_nothing(tasks, log: Path, tmp_path: Path, path) -> None:
+    backend = tasks.add.get_backend()
+    job_id = backend.client.enqueue("default", {"task": path, "args": [f"touch {tmp_path}/ran"]}, max_attempts=3).id
+    job = backend.client.finished(job_id, timeout=60)
+    assert (job.state, job.attempt) == ("dead", 1)
+    assert "InvalidTask" in job.errors[0].error
+    with pytest.raises(exceptions.TaskResultDoesNotExist):
+        backend.get_result(job_id)
+    assert not (tmp_path / "ran").exists()
+    assert "unloaded was imported" not in log.read_text()
+
+
+@pytest.mark.parametrize("result_id", ["job_01ARZ3NDEKTSV4RRFFQ69G5FAV", "nothing", "", "x" * 1000])
+def test_an_unknown_id(tasks, result_id: str) -> None:
+    with pytest.raises(exceptions.TaskResultDoesNotExist):
+        tasks.add.get_result(result_id)
+
+
+def test_priorities(tasks) -> None:
+    client = tasks.add.get_backend().client
+    expected = {100: "critical", 50: "critical", 49: "high", 1: "high", 0: "normal", -1: "3", -50: "6", -100: "9"}
+    for priority, name in expected.items():
+        result = tasks.add.using(queue_name="idle", priority=priority).enqueue(1, 2)
+        assert (client.job(result.id).priority, tasks.add.get_result(result.id).task.priority) == (name, priority)
+        client.cancel(result.id)
+
+
+def test_the_outbox_gets_a_task_in_the_callers_transaction(tasks) -> None:
+    with closing(connection), connection.cursor() as cursor:
+        cursor.execute("CREATE TEMPORARY TABLE corvo_outbox (key text, job text)")
+        with transaction.atomic():
+            add_to_outbox(connection, tasks.add, 0, b=0)
+            transaction.set_rollback(True)
+        add_to_outbox(connection, tasks.add.using(priority=1), 2, b=3)
+        cursor.execute("SELECT job FROM corvo_outbox")
+        (job,) = [json.loads(text) for (text,) in cursor.fetchall()]
+    assert (job["queue"], job["priority"], job["max_retries"]) == ("default", "high", 1)
+    assert [job["payload"][name] for name in ("task", "args", "kwargs")] == ["library.tasks.add", [2], {"b": 3}]
+
+
+def test_states(tasks) -> None:
+    client, idle = tasks.add.get_backend().client, tasks.add.using(queue_name="idle")
+    later = datetime(2040, 1, 2, 3, tzinfo=UTC)
+    deferred = tasks.add.get_result(idle.using(run_after=later).enqueue(1, 2).id)
+    assert (deferred.status, deferred.task.run_after, client.job(deferred.id).scheduled_at) == ("READY", later, later)
+    with override_settings(USE_TZ=False, TIME_ZONE="Europe/Madrid"):
+        naive = tasks.add.get_result(idle.using(run_after=datetime(2040, 1, 2, 4)).enqueue(1, 2).id)
+        assert (naive.task.run_after, client.job(naive.id).scheduled_at) == (datetime(2040, 1, 2, 4), later)
+    result = idle.enqueue(1, 2)
+    client.fetch(["idle"], worker_id="by-hand")
+    result.refresh()
+    assert (result.status, result.worker_ids, result.finished_at) == ("RUNNING", ["by-hand"], None)
+    client.cancel(result.id)
+    result.refresh()
+    assert (result.status, result.errors[0].exception_class) == ("FAILED", corvo.JobFailedError)
+
+
+@pytest.mark.parametrize("kind", ["query", "query_async", "thread", "loop", "process"])
+def test_a_job_after_the_database_has_closed_its_connection(tasks, finish, kind: str) -> None:
+    def run() -> int:
+        if kind.startswith("query"):
+            return finish(getattr(tasks, kind).enqueue()).return_value
+        return tasks.add.get_backend().client.call(kind, None, max_attempts=1, timeout=60)
+
+    first, second = run(), run()
+    assert (first == second) == (kind != "loop"), "a healthy connection is kept, except for a job on the event loop"
+    with psycopg.connect(os.environ["DATABASE_URL"]) as database:
+        database.execute("SELECT pg_terminate_backend(%s, 60000)", [second])
+    assert run() != second
+
+
+def test_a_connection_that_breaks_in_a_task_fails_only_that_task(tasks, finish) -> None:
+    broken = finish(tasks.query.enqueue("SELECT pg_terminate_backend(pg_backend_pid())"))
+    assert broken.errors[0].exception_class is django.db.OperationalError
+    assert finish(tasks.query.enqueue()).status == "SUCCESSFUL"
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"OPTIONS": {"max_atempts": 3}}, r"corvo.E001.*unknown option 'max_atempts'.*max_attempts"),
+        ({"OPTIONS": {"max_attempts": "3"}}, r"corvo.E001.*'max_attempts'.*whole number"),
+        ({"OPTIONS": {"backoff_base": "5s"}}, r"corvo.E001.*'backoff_base'"),
+        ({"OPTIONS": {"url": "redis://cache"}}, r"corvo.E001.*'url'"),
+        ({"QUEUES": "default"}, r"corvo.E002.*list of names"),
+        ({"QUEUES": ["mail.*"]}, r"corvo.E002.*wildcards"),
+        ({"ENQUEUE_ON_COMMIT": True}, r"corvo.E003.*ENQUEUE_ON_COMMIT"),
+    ],
+)
+def test_system_checks(tasks, settings: dict, message: str) -> None:
+    call_command("check")
+    with override_settings(TASKS={"default": {"BACKEND": "corvo.django.Backend", **settings}}):
+        with pytest.raises(SystemCheckError, match=message):
+            call_command("check")
+        if "OPTIONS" in settings:
+            with pytest.raises(ImproperlyConfigured):
+                tasks.add.enqueue(1, 2)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "queues", "message"),
+    [
+        (["--backend", "other"], ["default"], "does not use corvo.django.Backend"),
+        ([], [], "choose some with --queues"),
+        ([], ["thread"], "thread is in QUEUES"),
+        (["--max-jobs", "1"], ["default"], "call_command"),
+    ],
+)
+def test_errors_of_the_command(tasks, arguments: list[str], queues: list[str], message: str) -> None:
+    settings = {"default": {"BACKEND": "corvo.django.Backend", "QUEUES": queues}}
+    with override_settings(TASKS=settings), pytest.raises(CommandError, match=message):
+        call_command("corvo_worker", *arguments)
+
+
+async def test_a_project_without_the_tasks_framework(server: RealServer, client: corvo.Client, tmp_path, queue) -> None:
+    (tmp_path / "plain.py").write_text("SECRET_KEY = 'test'\nINSTALLED_APPS = ['corvo.django']")
+    (tmp_path / "jobs.py").write_text(f"import corvo\n@corvo.job({queue!r})\ndef one(): return 1")
+    hide = "import sys; sys.modules['django_tasks'] = None"
+    program = f"{hide}; from django.core.management import execute_from_command_line as main; main()"
+    variables = {"DJANGO_SETTINGS_MODULE": "plain", "CORVO_SERVER": server.url}
+    async with python(tmp_path, "-c", program, "corvo_worker", "jobs", **variables):
+        assert await client.call(queue, None) == 1
+
+
+async def test_the_guide(server: RealServer, client: corvo.Client, tmp_path: Path, monkeypatch) -> None:
+    folder = Path(shutil.copytree(EXAMPLES / "django_shop", tmp_path / "shop"))
+    blocks = blocks_of("django.md")
+    for name, code in blocks.items():
+        assert "/" not in name or code in (folder / name).read_text(), name
+    (folder / "scheduled.py").write_text(blocks["scheduled.py"])
+    await client.access.create_namespace("shop")
+    monkeypatch.setenv("CORVO_SERVER", server.url)
+    monkeypatch.setenv("CORVO_NAMESPACE", "shop")
+    monkeypatch.delenv("DJANGO_SETTINGS_MODULE", raising=False)
+
+    def cli(*arguments: str) -> str:
+        return subprocess.check_output([os.environ["CORVO_BIN"], "outbox", *arguments], text=True)
+
+    is_proof = scaled(0, 1)  # it adds the relay and --reload, which take three more processes
+    code = "from django.core.management import call_command; call_command('migrate')\n" + blocks["on_commit.py"]
+    names, flags = ["ada", "grace"], ["--schedule-set", "shop"]
+    if is_proof:
+        with closing(sqlite3.connect(folder / "db.sqlite3")) as database:
+            database.executescript(cli("schema", "sqlite"))
+        code, names, flags = code + blocks["outbox.py"], ["ada", "edsger", "grace"], [*flags, "--reload"]
+    async with python(folder, "manage.py", "shell", "-c", code) as shell:
+        assert await shell.exit_code() == 0
+    if is_proof:
+        assert "Rows sent: 1." in cli("relay", f"sqlite:{folder}/db.sqlite3", "--once")
+
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    async with (
+        python(folder, "manage.py", "corvo_worker", "scheduled", *flags) as worker,
+        python(folder, "manage.py", "runserver", "--noreload", str(port)) as web,
+    ):
+        await web.prints("Quit the server")
+        url = f"http://127.0.0.1:{port}"
+        earlier = [(await worker.prints(r"shop.tasks.send_welcome (\S+) completed in"))[1] for _ in names[1:]]
+        added = await request(f"{url}/sign-up", b"name=ada", "application/x-www-form-urlencoded")
+        await worker.prints(f"{added['id']} completed in")
+        results = [await request(f"{url}/welcome/{job_id}") for job_id in (*earlier, added["id"])]
+        assert sorted(results, key=str) == [{"status": "SUCCESSFUL", "message": f"Welcome, {name}!"} for name in names]
+        async with corvo.connect() as shop:
+            assert await shop.call("count-users", None) == len(names)
+        assert await worker.terminate() == 0
