@@ -84,6 +84,11 @@ export class Bed {
     return { leader, follower: this.servers[leader === this.servers[0] ? 1 : 0] };
   }
 
+  /** Returns how much drivers have sent to the follower that `roles` names, or 0 if there is only one node. */
+  async bytesSentToFollower(): Promise<number> {
+    return this.cluster ? (await this.roles()).follower.net.requestBytes : 0;
+  }
+
   /** Moves the clock, and returns the server's time in Unix milliseconds. */
   async advance(ms: number, settle: boolean): Promise<number> {
     const toMs = this.nowMs + ms;

@@ -110,12 +110,16 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Returns the methods that the other server has `received`. */
   otherServer: async ({ otherServer }) => ({ received: [...(otherServer?.received ?? [])] }),
-  /** `{ verb, … }`: makes a call that must succeed, and returns whether a node has `forwarded` it, and its traffic as for `counted`. */
+  /**
+   * `{ verb, … }`: makes a call that must succeed, and returns its traffic as for `counted`. `forwarded` is true if the
+   * driver sent anything to the follower meanwhile. The server's metric would miss frames on a stream that is already open.
+   */
   async route(player, { verb, ...args }) {
     const before = await traffic(player.bed);
+    const followerBytes = await player.bed.bytesSentToFollower();
     await player.must(String(verb), args);
-    const caused = await traffic(player.bed, before);
-    return { ...caused, forwarded: caused.forwarded > 0 };
+    const forwarded = (await player.bed.bytesSentToFollower()) > followerBytes;
+    return { ...(await traffic(player.bed, before)), forwarded };
   },
   /** `{ role, is }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`. */
   async key({ bed }, { role, is = "valid" }) {
@@ -133,15 +137,14 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   make: (player, args) => player.make(args),
 };
 
-type Traffic = Record<"frames" | "requests" | "forwarded", number>;
+type Traffic = Record<"frames" | "requests", number>;
 
 /** Returns what the servers have received since an earlier result. Only finished RPCs count as requests. */
-async function traffic(bed: Bed, since: Traffic = { frames: 0, requests: 0, forwarded: 0 }): Promise<Traffic> {
+async function traffic(bed: Bed, since: Traffic = { frames: 0, requests: 0 }): Promise<Traffic> {
   const sum = await bed.metrics();
   return {
     frames: sum("corvo_lifecycle_frames_total") - since.frames,
     requests: sum("corvo_http_requests_total", "/corvo.v1.") - since.requests,
-    forwarded: sum("corvo_forwarded_calls_total") - since.forwarded,
   };
 }
 

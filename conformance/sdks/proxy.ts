@@ -49,6 +49,8 @@ export class FaultyProxy {
   cuts = 0;
   /** Answers that were duplicated. */
   duplicates = 0;
+  /** Bytes that clients have sent. */
+  requestBytes = 0;
 
   private constructor(
     private readonly server: Server,
@@ -103,6 +105,7 @@ export class FaultyProxy {
       socket.on("close", () => this.cut(pair));
     }
     near.on("data", (bytes) => {
+      this.requestBytes += bytes.length;
       pair.frames ??= bytes.toString("latin1", 0, 3) === "PRI" && new DataFrames(() => this.duplicatesNext());
       this.pass(pair, bytes, pair.far, "up");
     });
