@@ -3,7 +3,8 @@ package corvo
 // This file merges concurrent calls of Enqueue into frames, in the way a database groups commits.
 //
 // If no frame is in flight, a caller sends its job at once from its own goroutine. Otherwise it joins a group, which is
-// sent as soon as the frame before it has been answered. Nothing waits for a timer.
+// sent as soon as the frame before it has been answered. Nothing waits for a timer. A "turn" is the permission to have one
+// frame in flight.
 
 import (
 	"context"
@@ -78,7 +79,7 @@ func (e *enqueuer) submit(ctx context.Context, call *enqueueCall) (Enqueued, *Er
 	if e.inFlight == 0 {
 		e.inFlight, e.sentAt = 1, time.Now()
 		e.mu.Unlock()
-		if e.sendCounted(ctx, []*enqueueCall{call}, nil) {
+		if e.sendInTurn(ctx, []*enqueueCall{call}, nil) {
 			e.passTurn()
 		}
 		return call.added, call.err
@@ -162,7 +163,7 @@ func (e *enqueuer) sendWaiting() {
 		ctx, cancel := context.WithCancel(context.Background())
 		group.cancel = cancel
 		e.mu.Unlock()
-		hasTurn := e.sendCounted(ctx, group.calls, group)
+		hasTurn := e.sendInTurn(ctx, group.calls, group)
 		cancel()
 		close(group.done)
 		runtime.Gosched() // callers that enqueue in a loop join the next group, instead of the first one sending alone
@@ -177,9 +178,9 @@ func (e *enqueuer) sendWaiting() {
 	e.inFlight--
 }
 
-// sendCounted sends calls whose frame is counted as in flight, and reports whether it still is. After a failed try it is
-// not. The group is nil for a caller that sends alone.
-func (e *enqueuer) sendCounted(ctx context.Context, calls []*enqueueCall, group *enqueueGroup) (hasTurn bool) {
+// sendInTurn sends calls for a sender that has a turn, and reports whether it still has it. A failed try passes the turn on,
+// so that retries hold up no other frame. The group is nil for a caller that sends alone.
+func (e *enqueuer) sendInTurn(ctx context.Context, calls []*enqueueCall, group *enqueueGroup) (hasTurn bool) {
 	hasTurn = true
 	e.send(ctx, calls, func(err *Error) {
 		if hasTurn {

@@ -17,8 +17,8 @@ type slotState struct {
 	stuck int
 	// abandoned is how many of the running handlers the shutdown no longer waits for.
 	abandoned int
-	// hasSpare is true if a goroutine has been started that has not yet looked for a job.
-	hasSpare bool
+	// hasIdleRunner is true if a goroutine has been started that has not yet looked for a job.
+	hasIdleRunner bool
 }
 
 // canStart reports whether a job and a slot are available. The caller holds w.mu.
@@ -26,11 +26,11 @@ func (w *Worker) canStart() bool {
 	return len(w.ready) > 0 && w.running < w.o.concurrency && w.stopping.Err() == nil
 }
 
-// keepSpare makes sure that a goroutine is on its way while a job could start, so that no job waits for the handler of
-// another. The caller holds w.mu.
-func (w *Worker) keepSpare() {
-	if !w.hasSpare && w.canStart() {
-		w.hasSpare = true
+// ensureRunner starts a goroutine for handlers if a job could start and no goroutine is about to take it, so that no job
+// waits for the handler of another. The caller holds w.mu.
+func (w *Worker) ensureRunner() {
+	if !w.hasIdleRunner && w.canStart() {
+		w.hasIdleRunner = true
 		go w.runHandlers()
 	}
 }
@@ -39,7 +39,7 @@ func (w *Worker) keepSpare() {
 // its stack takes longer than everything else that a worker does for a job.
 func (w *Worker) runHandlers() {
 	w.mu.Lock()
-	w.hasSpare = false
+	w.hasIdleRunner = false
 	for w.canStart() {
 		d := w.ready[0]
 		w.ready[0] = nil
@@ -48,7 +48,7 @@ func (w *Worker) runHandlers() {
 		var ctx context.Context
 		ctx, d.cancel = context.WithCancelCause(w.values)
 		d.state, d.slot = stateRunning, slotTaken
-		w.keepSpare()
+		w.ensureRunner()
 		w.mu.Unlock()
 		w.work(ctx, d)
 		w.mu.Lock()
@@ -82,7 +82,7 @@ func (w *Worker) work(ctx context.Context, d *Delivery) {
 			w.settle(d, end)
 		}
 		if err == errGoexit {
-			w.keepSpare()
+			w.ensureRunner()
 		}
 		if !w.isGathering || w.running+len(w.ready) == 0 {
 			w.changed()
@@ -144,7 +144,7 @@ func (w *Worker) interrupt(d *Delivery, reason *Error) {
 		d.slot = slotLost
 		w.running--
 		w.stuck++
-		w.keepSpare()
+		w.ensureRunner()
 		w.changed()
 		w.taskLocked(func() { w.tell(WorkerEvent{Type: EventStuck, Job: d, Err: reason}) })
 	})

@@ -91,7 +91,7 @@ func (w *Worker) loop(polls context.Context) {
 		}
 		f := w.ackFrame(acks)
 		if w.hasBacklog {
-			if count, free := w.room(w.prefetch.count(), len(acks)); count > 0 && w.prefetch.allowsFetch(free) {
+			if count, free := w.fetchCapacity(w.prefetch.count(), len(acks)); count > 0 && w.prefetch.allowsFetch(free) {
 				w.addFetch(f, count, free)
 			}
 		}
@@ -120,9 +120,9 @@ func (w *Worker) ackFrame(acks []pendingAck) *frame {
 	return f
 }
 
-// room returns how many jobs a frame with this many acknowledgements may fetch, and how many of them could start at once.
+// fetchCapacity returns how many jobs a frame with this many acknowledgements may fetch, and how many could start at once.
 // The caller holds w.mu.
-func (w *Worker) room(ahead, acks int) (count, free int) {
+func (w *Worker) fetchCapacity(ahead, acks int) (count, free int) {
 	inHand := w.running + len(w.ready)
 	isBehind := len(w.held)-inHand-acks >= unackedMax || w.unackedBytes >= unackedBytesMax
 	if w.fetching != nil || isBehind || w.order != "" || w.stopping.Err() != nil {
@@ -150,7 +150,7 @@ func (w *Worker) addFetch(f *frame, count, free int) {
 // A long poll needs a free slot. Otherwise the server would keep back the jobs that must start at once, even after a
 // slot had become free.
 func (w *Worker) nextPoll() *frame {
-	count, free := w.room(w.prefetch.countForPoll(), 0)
+	count, free := w.fetchCapacity(w.prefetch.countForPoll(), 0)
 	if free == 0 {
 		return nil
 	}
@@ -297,7 +297,7 @@ func (w *Worker) take(f *frame, jobs []*corvov1.FetchBatchJob) {
 		}
 	}
 	w.watchPrefetched()
-	w.keepSpare()
+	w.ensureRunner()
 	w.mu.Unlock()
 	for _, d := range earlier { // the job has been delivered again, so its earlier lease is gone
 		w.lose(d)
