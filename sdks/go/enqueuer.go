@@ -8,7 +8,6 @@ package corvo
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -48,6 +47,8 @@ type enqueueGroup struct {
 	calls []*enqueueCall
 	bytes int
 	done  chan struct{} // is closed when all calls have their results
+	// callers counts the goroutines that have joined the group and have not woken up yet.
+	callers sync.WaitGroup
 
 	// These fields are used once the group has been sent.
 	cancel    context.CancelFunc
@@ -85,6 +86,7 @@ func (e *enqueuer) submit(ctx context.Context, call *enqueueCall) (Enqueued, *Er
 		return call.added, call.err
 	}
 	group := e.join(call)
+	defer group.callers.Done()
 	if e.takeTurn() {
 		go e.sendWaiting()
 	}
@@ -109,6 +111,7 @@ func (e *enqueuer) join(call *enqueueCall) *enqueueGroup {
 	}
 	group.calls = append(group.calls, call)
 	group.bytes += len(call.item)
+	group.callers.Add(1)
 	return group
 }
 
@@ -166,7 +169,9 @@ func (e *enqueuer) sendWaiting() {
 		hasTurn := e.sendInTurn(ctx, group.calls, group)
 		cancel()
 		close(group.done)
-		runtime.Gosched() // callers that enqueue in a loop join the next group, instead of the first one sending alone
+		// The turn is kept until all callers have woken up. Those that enqueue in a loop then share the next frame, too.
+		// Otherwise the first of them would send alone, and a frame costs the server much more than a job does.
+		group.callers.Wait()
 		e.mu.Lock()
 		if hasTurn {
 			e.inFlight--
