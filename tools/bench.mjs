@@ -10,7 +10,7 @@ and each row shows Corvo's ratio to the best of the others. docs/performance.md 
 Usage: npm run bench -- [flags]
 
 Examples:
-  npm run bench -- --save report.json                    the whole comparison, about 10 minutes
+  npm run bench -- --save report.json                    the whole comparison, about 15 minutes
   npm run bench -- --only "worker, Go"                   three rows of it
   npm run bench -- --publish report.json                 write the results into docs/performance.md
   npm run bench -- --corvo-only --only "three shards"    what shards gain on three nodes, about 3 minutes (only Linux)

@@ -154,10 +154,11 @@ export class Comparison {
   private async warmUp(product: Product, shape: Shape): Promise<number> {
     const [client] = await this.connect(product, shape);
     const loads = this.warmed.get(client) ?? new Set();
-    // A JIT compiler, in a client or in Corvo's server, needs more calls than a single caller would make in time.
+    // Node.js needs about 20,000 calls to compile a path fully, in a client as in Corvo's server, and doubles its rate meanwhile.
+    const usesNode = product === "corvo" || shape.language === "TypeScript";
     if (!loads.has(shape.load)) {
-      const many = { ...shape, concurrency: 100, batch: 1, payloadBytes: 200, perSecond: 1000 };
-      await this.runFor(product, many, 3 * this.turnMs);
+      const turns = usesNode && shape.load !== "work" ? 20 : 3;
+      await this.runFor(product, { ...shape, batch: 1, payloadBytes: 200, perSecond: 1000 }, turns * this.turnMs);
     }
     this.warmed.set(client, loads.add(shape.load));
     return this.runFor(product, shape, this.turnMs / 2);
