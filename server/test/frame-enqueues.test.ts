@@ -1,7 +1,8 @@
 // The SDKs send single enqueues in frames, so a job in a frame must be treated as its own call would be.
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome, EnqueueOutcome, ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { expect, onTestFinished, test } from "vitest";
+import { OpenLimit, refused } from "@corvo/transport";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 import { Stream } from "./lifecycle-stream.js";
 import { withoutSearch } from "./small-files.js";
@@ -14,6 +15,16 @@ function open(headers: Record<string, string>): Stream {
   const stream = new Stream(auth.server.rpc.worker, headers);
   onTestFinished(() => stream.cancel());
   return stream;
+}
+
+/** Sends one frame as a unary call, and returns the response or the error. */
+async function post(frame: object, headers: Record<string, string>): Promise<unknown> {
+  const response = await fetch(`${auth.server.url}/corvo.v1.WorkerService/StreamLifecycle`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...headers },
+    body: JSON.stringify(frame),
+  });
+  return response.json();
 }
 
 async function logIndex(): Promise<string | null> {
@@ -34,6 +45,18 @@ test("a key that may only enqueue can use the stream for that and for nothing el
   await expect(stream.ask({ queues: ["produced"], fetchCount: 1 })).rejects.toThrow(/fetch:write is needed/);
   await expect(open(key).ask({ cancelFetch: "other" })).rejects.toThrow(/fetch:write is needed/);
   await expect(open(key).ask({ acks: [{ jobId: added.enqueuedJobIds[0] }] })).rejects.toThrow(/ack:write is needed/);
+  expect(auth.server.lines.filter((line) => line.includes("permission denied principal=producer"))).toHaveLength(3);
+});
+
+test("a key that may not enqueue never gets the response to another's enqueue, even above its rate limit", async () => {
+  await call("POST", "/namespaces", { name: "replayed" }, admin);
+  await call("PUT", "/namespaces/replayed/rate-limit", { write_rps: 1, write_burst: 1 }, admin);
+  await call("POST", "/auth/roles", { name: "consumer", permissions: [{ resource: "fetch", actions: ["*"] }] }, admin);
+  const key = as(await newKey({ name: "consumer", role: "consumer", namespace: "replayed" }));
+  const frame = { retryId: "known", enqueues: [{ queue: "q" }] };
+  await post(frame, { ...admin, "x-corvo-namespace": "replayed" });
+  expect(await post(frame, key)).toMatchObject({ enqueueErrors: [{ reason: "FORBIDDEN" }] });
+  expect(await post(frame, key)).toMatchObject({ frameError: { reason: "RATE_LIMITED" } });
 });
 
 test("each rejected job gets the error of a single enqueue, and the others are added", async () => {
@@ -116,12 +139,30 @@ test("a single frame is served when there is no room for another stream", async 
   await expect(async () => {
     for (let i = 0; i < 9; i++) await open(admin).ask({});
   }).rejects.toMatchObject({ code: Code.ResourceExhausted });
-  const response = await fetch(`${auth.server.url}/corvo.v1.WorkerService/StreamLifecycle`, {
-    method: "POST",
-    headers: { "content-type": "application/json", ...admin },
-    body: JSON.stringify({ enqueues: [{ queue: "single" }] }),
+  const response = await post({ enqueues: [{ queue: "single" }] }, admin);
+  expect(response).toMatchObject({ enqueueOutcomes: ["ENQUEUE_OUTCOME_PENDING"] });
+});
+
+test("a single frame that waits for a job counts as a waiting fetch, and ends when its key is revoked", async () => {
+  const { api_key, key_hash } = (await call("POST", "/auth/keys", { name: "poller", role: "worker" }, admin)).json;
+  let isFull = false;
+  const enter = vi.spyOn(OpenLimit.prototype, "enter").mockImplementation(function (this: OpenLimit) {
+    if (isFull) throw refused("TOO_MANY_STREAMS", `too many ${this.what}`);
+    isFull = true;
+    return () => {
+      isFull = false;
+    };
   });
-  expect(await response.json()).toMatchObject({ enqueueOutcomes: ["ENQUEUE_OUTCOME_PENDING"] });
+  onTestFinished(() => enter.mockRestore());
+  const poll = { queues: ["polled"], fetchCount: 1, waitMs: 60_000 };
+  const waiting = post(poll, as(api_key));
+  await auth.server.whenFetchesWait();
+  expect(isFull).toBe(true);
+  expect(await post(poll, as(api_key))).toMatchObject({ message: "too many waiting fetches" });
+  expect(await post({ enqueues: [{ queue: "beside" }] }, as(api_key))).toHaveProperty("enqueuedJobIds");
+  await call("DELETE", "/auth/keys", { key_hash }, admin);
+  expect(await waiting).toMatchObject({ code: "unauthenticated" });
+  expect(isFull).toBe(false);
 });
 
 test("a fetch can be cancelled only from its namespace, and only for queues in the key's scope", async () => {

@@ -12,7 +12,8 @@ import { lifecycleHandler } from "../src/native/lifecycle.js";
 
 const method = WorkerService.method.streamLifecycle;
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
-const principal = new CodeqCaller({ identity: new Identity("key", "behind"), namespace: "default" }, rights);
+const identity = Object.assign(new Identity("key", "behind"), { role: "worker" });
+const principal = new CodeqCaller({ identity, namespace: "default" }, rights);
 const call = { method, principal, header() {}, onAbort() {} } as unknown as Call;
 
 /** Until it resolves, too many responses of the caller wait to become JSON. */
@@ -23,7 +24,7 @@ test("a frame that fetches is not executed while many responses of its caller wa
     clock: new ManualClock(),
     options: { framesInFlightMax: 2, framesPerSecondMax: 0, payloadBytesMax: 1000 },
     open: {},
-    guard: { admitPart() {} },
+    guard: { limits: { spend() {} } },
     replica: {
       serving: true,
       engine: { remembers: () => false },

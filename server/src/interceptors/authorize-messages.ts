@@ -14,7 +14,6 @@ import {
 } from "@corvo/transport";
 import type { CallLimits } from "../auth/call-limits.js";
 import type { Directory } from "../auth/key-directory.js";
-import { lacksPermission } from "../auth/permissions.js";
 import { type Identity, type Principal, principalOf } from "../auth/principal.js";
 import { countOf } from "../auth/wire.js";
 
@@ -23,6 +22,8 @@ interface Checks {
   limits: CallLimits;
   /** Why a caller that was allowed before may not do it any more. */
   lost(principal: Principal, access: Access): RpcError | undefined;
+  /** Logs that the caller lacks the permission of this rule, and returns the error. */
+  denyPart(call: Call, access: Access): RpcError;
   watch(principal: Principal, access: Access, end: (why: RpcError) => void): () => void;
 }
 
@@ -99,7 +100,7 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
           if (signedOut !== undefined) throw signedOut;
           identity.used = true;
           const missing = identity.may(access) ? missingPart(identity, access, request) : access;
-          if (missing !== undefined) throw lacksPermission(missing);
+          if (missing !== undefined) throw checks.denyPart(call, missing);
           return stream.message(request);
         },
         end: () => stream.end(),

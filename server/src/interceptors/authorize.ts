@@ -9,7 +9,7 @@ import { Granting } from "../auth/grants.js";
 import { bulkProgressRoute, eventsRoute, type HttpAccess, httpAccess } from "../auth/http-access.js";
 import { Directory, generatedKeyPattern, unauthenticated } from "../auth/key-directory.js";
 import { WatchedCalls } from "../auth/open-calls.js";
-import { denied } from "../auth/permissions.js";
+import { denied, lacksPermission } from "../auth/permissions.js";
 import { defaultNamespace, type Identity, limitNames, Principal, principalOf } from "../auth/principal.js";
 import { PrincipalCache } from "../auth/principal-cache.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
@@ -208,13 +208,10 @@ export class Guard {
     return refusal;
   }
 
-  /** Checks permission and rate limit for `cost` items in a message of an open stream, as if each were a call with this rule. */
-  admitPart(call: Call, access: HttpAccess, cost: number): RpcError | undefined {
-    const principal = principalOf(call)!;
+  /** Rejects a part of a message whose rule the caller's roles do not allow. It is logged and counted like a denied call. */
+  denyPart(call: Call, access: HttpAccess): RpcError {
     const header = (name: string) => call.header(name);
-    const refusal = denied(principal, access);
-    if (refusal !== undefined) return this.deny(principal, refusal, { header, peer: call.peer, access, call });
-    return this.limits.spend(principal, access, cost, header, call.peer);
+    return this.deny(principalOf(call)!, lacksPermission(access), { header, peer: call.peer, access, call });
   }
 
   noteDenied(principal: Principal, what: string, why: string): void {

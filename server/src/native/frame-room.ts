@@ -25,9 +25,10 @@ export function refusesJobsOf(
   frame: Uint8Array,
   jobs: number,
 ): Refusal | undefined {
-  const denied = principalOf(call) && guard.admitPart(call, enqueueAccess, jobs);
-  if (denied?.reason === "FORBIDDEN") return asRefusal(denied);
-  const full = (denied && asRefusal(denied)) ?? replica.refusesNewWork(namespaceOfJobs(call));
+  const who = principalOf(call);
+  if (who && !who.identity.may(enqueueAccess)) return asRefusal(guard.denyPart(call, enqueueAccess));
+  const limited = who && guard.limits.spend(who, enqueueAccess, jobs, (name) => call.header(name), call.peer);
+  const full = (limited && asRefusal(limited)) ?? replica.refusesNewWork(namespaceOfJobs(call));
   const { namespace } = callerOf(call);
   if (!replica.engine.remembers(Verb.LIFECYCLE, namespace, frame)) return full;
   const hash = requestHash(LifecycleStreamRequestSchema, frame);

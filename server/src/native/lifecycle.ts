@@ -121,7 +121,8 @@ class LifecycleStream implements BidiStream {
     private readonly slots: Slots,
     private readonly call: Call,
     private readonly out: MessageSink,
-    private readonly leave: (() => void) | undefined,
+    /** Frees the call's place in the limit that counts it. */
+    private leave: (() => void) | undefined,
   ) {
     this.traceparent = traceparentOf(call);
     this.namespace = namespaceName(call);
@@ -176,6 +177,10 @@ class LifecycleStream implements BidiStream {
       if (!report.hasWork && report.jobsRefused?.reason === "RATE_LIMITED")
         return await this.answer(report, report.refusedAnswer(report.jobsRefused));
       if (!report.hasWork) return await this.answer(report, report.answer(undefined));
+      // A single frame is not counted as a stream, so its long poll must be counted like any other.
+      const mayWait = report.fetchOnly && report.freeSlots !== 0;
+      if (mayWait && !this.isClosed && isSingleExchange(this.call.header("content-type")))
+        this.leave = this.context.open.waitingFetches.enter(this.call);
       const turn = this.slots.take(this.namespace);
       if (turn) await turn;
       this.holdsSlot = true;
