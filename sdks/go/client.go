@@ -97,7 +97,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 		return nil, err
 	}
 	c.rpc = newServices(c.connector)
-	servers.serves = c.serves
+	servers.serves, servers.proxy = c.serves, c.connector.proxy
 	if o.followLeader == "true" {
 		servers.probe = c.probeLeader
 	}

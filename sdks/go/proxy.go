@@ -44,6 +44,12 @@ func proxyFromEnvironment() (proxySettings, error) {
 	return settings, nil
 }
 
+// canRead reports whether requests to a server pass through a proxy without TLS.
+func (p proxySettings) canRead(server string) bool {
+	u, err := url.Parse(server)
+	return err == nil && u.Scheme == "http" && p.proxyFor(u) != nil
+}
+
 // proxyFor returns the proxy for a server, or nil if the client connects to it directly.
 func (p proxySettings) proxyFor(server *url.URL) *url.URL {
 	proxy := p.byScheme[server.Scheme]

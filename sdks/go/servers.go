@@ -21,6 +21,7 @@ type servers struct {
 	// follow the leader.
 	probe   func(ctx context.Context, leader, current string) bool
 	probing sync.Mutex // is held during a probe
+	proxy   proxySettings
 	// serves reports whether a server serves calls. Without it, silent servers are not noticed.
 	serves func(ctx context.Context, url string) bool
 
@@ -151,7 +152,8 @@ func (s *servers) probeAndFollow(ctx context.Context, t target, leader string) {
 	}
 }
 
-// mayFollow reports whether it is worth trying the leader that a server has named. Credentials never leave TLS.
+// mayFollow reports whether it is worth trying the leader that a server has named. Credentials never leave TLS,
+// and a forward proxy that cannot read them now never gets to read them.
 func (s *servers) mayFollow(t target, leader string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,7 +161,7 @@ func (s *servers) mayFollow(t target, leader string) bool {
 		return false
 	}
 	isLost := leader == s.lost && time.Now().Before(s.lostUntil)
-	return !isLost && isBaseURL(leader)
+	return !isLost && isBaseURL(leader) && (!s.proxy.canRead(leader) || s.proxy.canRead(t.url))
 }
 
 // move makes the leader the current server, unless another call has left the server that named it.

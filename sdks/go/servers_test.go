@@ -54,3 +54,22 @@ func TestServers(t *testing.T) {
 		}
 	}
 }
+
+func TestNoProxyCanReadACredentialOnlyBecauseOfALeader(t *testing.T) {
+	t.Setenv("http_proxy", "proxy:3128")
+	t.Setenv("https_proxy", "proxy:3128")
+	for _, one := range []struct {
+		noProxy, leader string
+		follows         bool
+	}{{"a", "http://c", false}, {"a", "https://c", true}, {"a,c", "http://c", true}, {"other", "http://c", true}} {
+		t.Setenv("no_proxy", one.noProxy)
+		client, err := Connect(WithURL("http://a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if follows := client.servers.mayFollow(target{url: "http://a"}, one.leader); follows != one.follows {
+			t.Errorf("%+v: the client follows: %t", one, follows)
+		}
+		client.Close()
+	}
+}

@@ -16,6 +16,7 @@ from watching import until
 
 import corvo
 from corvo.proxies import proxy_for
+from corvo.servers import Servers, Tls
 from corvo.v1 import worker_pb2 as pb
 
 BODY = pb.GetServerInfoResponse(server_version="1.2.3").SerializeToString()
@@ -181,6 +182,18 @@ def test_no_proxy(no_proxy: str, host: str, direct: bool, monkeypatch: pytest.Mo
     proxy = proxy_for("http", host, 8080)
     assert (proxy is None) == direct
     assert direct or (proxy and proxy.headers == (("proxy-authorization", "Basic YWRhOnBAc3M="),))
+
+
+@pytest.mark.parametrize(
+    ("no_proxy", "leader", "follows"),
+    [("a", "http://c", False), ("a", "https://c", True), ("a,c", "http://c", True), ("other", "http://c", True)],
+)
+def test_no_proxy_can_read_a_credential_only_because_of_a_leader(
+    no_proxy: str, leader: str, follows: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in {"http_proxy": "proxy:3128", "https_proxy": "proxy:3128", "no_proxy": no_proxy}.items():
+        monkeypatch.setenv(name, value)
+    assert Servers(["http://a"], Tls())._may_follow("http://a", leader) == follows
 
 
 @pytest.mark.parametrize(

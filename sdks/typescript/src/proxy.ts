@@ -7,18 +7,25 @@ export const hostOf = (url: URL): string => url.hostname.replace(/^\[(.*)\]$/, "
 
 export const portOf = (url: URL): number => Number(url.port) || (url.protocol === "https:" ? 443 : 80);
 
+const variableFor = (url: URL): string => (url.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY");
+
+/** Returns the value of the variable that applies to `url`, unchecked. It is empty for a direct connection. */
+export function proxySettingFor(url: URL, env: NodeJS.ProcessEnv = process.env): string {
+  const read = (name: string): string => env[name.toLowerCase()] || env[name] || "";
+  const value = read(variableFor(url)).trim();
+  const exceptions = ["localhost", "127.0.0.0/8", "::1", ...read("NO_PROXY").toLowerCase().split(",")];
+  return value === "" || exceptions.some((entry) => matches(entry.trim(), hostOf(url), portOf(url))) ? "" : value;
+}
+
 /** Returns the proxy for requests to `url`, or undefined for a direct connection. Throws if its variable is invalid. */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv = process.env): URL | undefined {
-  const read = (name: string): string => env[name.toLowerCase()] || env[name] || "";
-  const name = url.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
-  const value = read(name).trim();
-  const exceptions = ["localhost", "127.0.0.0/8", "::1", ...read("NO_PROXY").toLowerCase().split(",")];
-  if (value === "" || exceptions.some((entry) => matches(entry.trim(), hostOf(url), portOf(url)))) return undefined;
+  const value = proxySettingFor(url, env);
+  if (value === "") return undefined;
   const proxy = value.includes("://") ? value : `http://${value}`;
   if (/^https?:/i.test(proxy) && URL.canParse(proxy)) return new URL(proxy);
   // The value may contain a password, so the error leaves it out.
   throw new TypeError(
-    `Invalid ${name}: use an http or https URL such as http://proxy:3128, or add ${url.host} to NO_PROXY.`,
+    `Invalid ${variableFor(url)}: use an http or https URL such as http://proxy:3128, or add ${url.host} to NO_PROXY.`,
   );
 }
 

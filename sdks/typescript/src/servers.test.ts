@@ -136,6 +136,20 @@ test.each([
   expect(cluster.probed).toEqual([]);
 });
 
+test.each([
+  ["a", "http://c", []],
+  ["a", "https://c", ["https://c"]],
+  ["a,c", "http://c", ["http://c"]],
+  ["other", "http://c", ["http://c"]],
+])("no proxy can read a credential only because of a leader (NO_PROXY=%s, %s)", async (noProxy, named, probed) => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("http_proxy", "proxy:3128").stubEnv("https_proxy", "proxy:3128").stubEnv("no_proxy", noProxy);
+  const cluster = new FakeCluster(["http://a"]);
+  cluster.named = named;
+  await produce(cluster);
+  expect(cluster.probed.slice(0, 1)).toEqual(probed);
+});
+
 test("a leader fails its probe if it sees another caller, as when a proxy adds the namespace", async () => {
   const node = (namespace: string): ProbeConnection => {
     const { unary } = createRouterTransport(({ rpc }) => {

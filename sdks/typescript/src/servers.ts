@@ -4,6 +4,7 @@
 import type { Transport } from "@connectrpc/connect";
 import { toCorvoError } from "./errors.js";
 import type { Frame, FrameResponse, FrameRoutes } from "./frames.js";
+import { proxySettingFor } from "./proxy.js";
 import { type Serves, SilenceWatch } from "./silence.js";
 import { baseUrlOf } from "./transport-options.js";
 
@@ -14,6 +15,7 @@ const lostMs = 10_000;
 /** A probe keeps the process alive while it runs. It starts this late, so that a short script exits without one. */
 const probeDelayMs = 500;
 const isTls = (url: string): boolean => /^https:/i.test(url);
+const isReadByProxy = (url: string): boolean => !isTls(url) && proxySettingFor(new URL(url)) !== "";
 
 /** A node that has forwarded a call to the leader of the caller's namespace names that leader's URL in this header. */
 const leaderHeader = "corvo-leader";
@@ -163,11 +165,15 @@ export class Servers implements FrameRoutes {
     }, probeDelayMs).unref();
   }
 
-  /** Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS. */
+  /**
+   * Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS, and a forward
+   * proxy that cannot read them now never gets to read them.
+   */
   private mayFollow(url: string, leader: string): boolean {
     if (url !== this.currentUrl || leader === url || (isTls(url) && !isTls(leader))) return false;
     const isLost = leader === this.lost.url && performance.now() < this.lost.untilMs;
-    return !isLost && /^https?:/i.test(leader) && URL.canParse(leader);
+    if (isLost || !/^https?:/i.test(leader) || !URL.canParse(leader)) return false;
+    return !isReadByProxy(leader) || isReadByProxy(url);
   }
 
   private markLost(url: string): void {

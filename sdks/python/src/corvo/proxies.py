@@ -21,13 +21,19 @@ class Proxy:
     headers: Metadata
 
 
+def uses_proxy(scheme: str, host: str, port: int) -> bool:
+    """Returns whether the variables name a proxy for a server, even an unusable one."""
+    if not _variable(f"{scheme.upper()}_PROXY") or _is_loopback(host):
+        return False
+    return not any(_matches(entry, host, port) for entry in _variable("NO_PROXY").lower().replace(",", " ").split())
+
+
 def proxy_for(scheme: str, host: str, port: int) -> Proxy | None:
     """Returns the proxy for a server, or None for a direct connection. Raises `ValueError` for an unusable proxy."""
+    if not uses_proxy(scheme, host, port):
+        return None
     name = f"{scheme.upper()}_PROXY"
     url = _variable(name)
-    exceptions = _variable("NO_PROXY").lower().replace(",", " ").split()
-    if not url or _is_loopback(host) or any(_matches(entry, host, port) for entry in exceptions):
-        return None
     parts = urlsplit(url if "://" in url else f"http://{url}")
     if parts.scheme != "http" or not parts.hostname:
         raise ValueError(f"{name} must look like http://proxy:3128. To connect directly, add {host} to NO_PROXY.")

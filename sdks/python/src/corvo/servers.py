@@ -19,6 +19,7 @@ from .endpoint import Endpoint
 from .errors import CorvoError, closed_error, unavailable
 from .http1 import Metadata
 from .leader_probe import probe_leader
+from .proxies import uses_proxy
 from .silence import SilenceWatch
 
 _FAILOVER_REASONS = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
@@ -95,6 +96,11 @@ def _is_address(url: str) -> bool:
 
 def _is_tls(url: str) -> bool:
     return url.lower().startswith("https:")
+
+
+def _is_read_by_proxy(url: str) -> bool:
+    parts = urlsplit(url)
+    return not _is_tls(url) and uses_proxy("http", parts.hostname or "", parts.port or 80)
 
 
 class Servers:
@@ -194,11 +200,14 @@ class Servers:
         self._probing.release()
 
     def _may_follow(self, url: str, leader: str) -> bool:
-        """Whether it is worth trying the leader that the server at `url` has named. Credentials never leave TLS."""
+        """Whether it is worth trying the leader that the server at `url` has named.
+
+        Credentials never leave TLS, and a forward proxy that cannot read them now never gets to read them.
+        """
         if not self._follows_leader or url != self.url or leader == url or (_is_tls(url) and not _is_tls(leader)):
             return False
         is_avoided = leader == self._avoided[0] and time.monotonic() < self._avoided[1]
-        return not is_avoided and _is_address(leader)
+        return not is_avoided and _is_address(leader) and (not _is_read_by_proxy(leader) or _is_read_by_proxy(url))
 
     def close(self) -> None:
         """Ends all calls, and refuses later ones."""
