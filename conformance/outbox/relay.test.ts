@@ -242,6 +242,17 @@ test("a row with a lower ID that commits later is sent, also after PostgreSQL ha
   expect(await payloads("late")).toEqual(["fast", "slow"]);
 });
 
+test("a relay stops while PostgreSQL does not respond", async () => {
+  const db = await createOutbox("postgres", postgresUrl);
+  const relay = startRelay(db);
+  await expect.poll(relay.log).toContain("The relay sends");
+  const migration = await connectPostgres(postgresUrl);
+  await migration.query("BEGIN; LOCK TABLE corvo_outbox");
+  await expect.poll(() => db.query("SELECT pid FROM pg_locks WHERE NOT granted")).toHaveLength(1);
+  expect((await relay.stop()).code).toBe(0);
+  expect(relay.log()).not.toContain("will retry");
+});
+
 test.each([
   ["postgres", "a second relay skips the rows that the first is sending", 1],
   ["sqlite", "the application and a second relay can write while the first relay waits for Corvo", 2],

@@ -67,7 +67,7 @@ const relay: CommandSpec = {
     const once = flags.once === true;
     const signal = session.io.interruption();
     const { server } = session.client;
-    return await withTable(session, url, async (table) => {
+    return await withTable(session, { url, signal }, async (table) => {
       await table.waitingIds(); // A wrong URL or a missing table ends the command, instead of being retried.
       const relay = new Relay(session, table, { keyField, once, signal });
       if (!once) relay.log(`The relay sends the rows of corvo_outbox to ${server}.`);
@@ -94,7 +94,7 @@ const status: CommandSpec = {
   ],
   notes: [urlNote, "At most 100 rows are listed. To send a row again, set its column error to NULL."],
   async run(session, [url]) {
-    const found = await withTable(session, url, (table) => table.status());
+    const found = await withTable(session, { url }, (table) => table.status());
     const [oldest, nowMs] = [found.oldest_created_at, session.io.nowMs()];
     const oldestAgeSeconds = oldest === null ? 0 : Math.max(0, Math.floor((nowMs - Date.parse(oldest)) / 1000));
     if (session.object({ ...found, oldest_age_seconds: oldestAgeSeconds })) return;
@@ -116,9 +116,13 @@ const status: CommandSpec = {
 };
 
 /** Opens the table for the duration of `use`. No error shows the URL, because it may contain a password. */
-async function withTable<T>(session: Session, given: string | undefined, use: (table: OutboxTable) => Promise<T>) {
+async function withTable<T>(
+  session: Session,
+  options: { url: string | undefined; signal?: AbortSignal },
+  use: (table: OutboxTable) => Promise<T>,
+) {
   const { env, load } = session.io;
-  const url = given ?? env.DATABASE_URL ?? "";
+  const url = options.url ?? env.DATABASE_URL ?? "";
   const path = /^(?:sqlite|file):(.+)/.exec(url)?.[1];
   if (path === undefined && !/^postgres(ql)?:\/\//.test(url))
     throw usageFailure(
@@ -129,7 +133,7 @@ async function withTable<T>(session: Session, given: string | undefined, use: (t
   try {
     table =
       path === undefined
-        ? new PostgresTable(await load.postgres(), url)
+        ? new PostgresTable(await load.postgres(), url, options.signal)
         : new SqliteTable(new (await load.sqlite())(path, { fileMustExist: true }));
     return await use(table);
   } catch (cause) {

@@ -9,13 +9,20 @@ import { type Changes, type IdRange, type OutboxTable, type Row, readStatus, sta
  */
 const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '2min'";
 
+/** How long a database that does not respond can delay the end of the command. */
+const closeMs = 2_000;
+
 export class PostgresTable implements OutboxTable {
   private client: Client | undefined;
 
   constructor(
     private readonly pg: Awaited<ReturnType<Loaders["postgres"]>>,
     private readonly url: string,
-  ) {}
+    stop?: AbortSignal,
+  ) {
+    // Closing rolls back the round in progress. Its rows are sent again later, and Corvo recognizes their keys.
+    stop?.addEventListener("abort", () => setTimeout(() => void this.close(), closeMs).unref());
+  }
 
   async waitingIds(): Promise<IdRange | undefined> {
     const [{ first, last }] = await this.query(statements.waitingIds);
@@ -44,7 +51,10 @@ export class PostgresTable implements OutboxTable {
   async close(): Promise<void> {
     const { client } = this;
     this.client = undefined;
-    await client?.end();
+    if (client === undefined) return;
+    const timer = setTimeout(() => client.connection.stream.destroy(), closeMs);
+    await client.end();
+    clearTimeout(timer);
   }
 
   /** Runs a statement. After a failure, the next statement gets a new connection. */

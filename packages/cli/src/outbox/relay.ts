@@ -161,6 +161,7 @@ export class Relay {
         if (reported !== undefined) this.log("The relay works again.");
         return result;
       } catch (cause) {
+        if (signal.aborted) break;
         const failure = cause instanceof Failure ? cause : databaseFailure(cause);
         if (once) throw failure;
         if (failure.message !== reported) this.log(`The relay will retry after this error: ${failure.message}`);
