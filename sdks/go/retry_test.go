@@ -26,6 +26,27 @@ func TestAFrameIsTriedTwelveTimesWithinALease(t *testing.T) {
 	}
 }
 
+func TestAWorkerThatShutsDownRetriesItsResultsSoon(t *testing.T) {
+	client, err := Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for range 100 { // the waits are random
+		ctx, cancel := context.WithCancel(context.Background())
+		var wait time.Duration
+		worker := NewWorker(client, WithOnEvent(func(event WorkerEvent) {
+			wait = event.RetryIn
+			cancel()
+		}))
+		worker.Stop()
+		worker.retryLater(ctx, "ack", errNoResponse, 20)
+		if ctx.Err() == nil || wait > 250*time.Millisecond {
+			t.Fatalf("it waits %v, so it may exit without another try", wait)
+		}
+	}
+}
+
 func TestARefusalDoesNotHideThatAnEarlierTryHadNoAnswer(t *testing.T) {
 	client, err := Connect()
 	if err != nil {

@@ -32,6 +32,8 @@ const (
 	// triesPerLease is how many retries of a frame fit into a lease at least. No heartbeat renews the leases in a response
 	// that was lost, and after a leader change, several tries may fail before one reaches the leader.
 	triesPerLease = 12
+	// stoppingBackoffMax is the largest back-off during a shutdown. After a longer one, Run might return without another try.
+	stoppingBackoffMax = 250 * time.Millisecond
 )
 
 // loopState is the loop's part of a worker. The worker's mutex guards it.
@@ -255,7 +257,11 @@ func (w *Worker) retryLater(ctx context.Context, during string, err *Error, fail
 	if ctx.Err() != nil {
 		return false
 	}
-	wait := max(err.RetryAfter, min(w.o.lease/triesPerLease, w.client.backoff.wait(failures)))
+	longest := w.o.lease / triesPerLease
+	if w.stopping.Err() != nil {
+		longest = stoppingBackoffMax
+	}
+	wait := max(err.RetryAfter, min(longest, w.client.backoff.wait(failures)))
 	w.tell(WorkerEvent{Type: EventConnectionLost, During: during, Err: err, RetryIn: wait})
 	return pause(ctx, wait)
 }

@@ -323,3 +323,28 @@ async def test_a_refused_connection_says_how_to_get_a_server_only_at_the_default
         with pytest.raises(corvo.UnavailableError, match=r"http://127\.0\.0\.1:1") as refused:
             await client.enqueue("q", 1)
     assert ("corvo dev`, or set CORVO_SERVER" in str(refused.value)) == is_default
+
+
+async def test_a_worker_that_shuts_down_retries_its_results_soon(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Backoff, "wait", lambda *_: 3600.0)
+    jobs = [pb.FetchBatchJob(job_id="job_1", queue="q", payload_json="null", attempt=1, fence=1, lease_duration=3600)]
+    tries = count()
+
+    def answer(method: str, request: pb.LifecycleStreamRequest) -> object:
+        if method != "StreamLifecycle":
+            return Code.UNAVAILABLE
+        if request.acks:
+            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED]) if next(tries) else Code.UNAVAILABLE
+        return pb.LifecycleStreamResponse(jobs=jobs if request.fetch_count else [])
+
+    @corvo.job("q")
+    async def last() -> None:
+        worker.stop()
+        await asyncio.sleep(0.01)
+
+    events = Events()
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client:
+            worker = corvo.Worker(client, [last], concurrency=1, lease=3600, shutdown_timeout=5, on_event=events)
+            await worker.run()
+    assert "acked" in events.types()

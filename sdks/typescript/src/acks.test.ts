@@ -1,8 +1,9 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
-import { agent, outcome } from "./index.js";
-import { during } from "./testing/events.js";
+import { agent, outcome, Worker } from "./index.js";
+import { during, Events } from "./testing/events.js";
+import { fakeClient } from "./testing/fake-server.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
 const tooLarge = (): ConnectError => new ConnectError("too large", Code.InvalidArgument);
@@ -49,4 +50,24 @@ test("a checkpoint of undefined replaces the one before it", async () => {
   worker.handle("q", (_payload, { checkpoint }) => checkpoint(undefined));
   await during(worker, () => events.until("acked"));
   expect(sent).toEqual(["null"]);
+});
+
+test("a result of the last moment of a shutdown is sent, even if that takes another try", async () => {
+  let tries = 0;
+  const server = serving([leased(1), leased(2)], () => {
+    if (tries++ === 0) throw new ConnectError("the connection broke", Code.Unavailable);
+    return { outcomes: [AckOutcome.ACKED] };
+  });
+  server.worker = { release: () => ({}) };
+  const events = new Events();
+  const client = fakeClient(server, { backoff: { baseMs: 3_600_000, capMs: 3_600_000 } });
+  const worker = new Worker(client, { signals: false, shutdownTimeoutMs: 0, onEvent: events.onEvent });
+  // The first job finishes in the turn of the event loop before the worker gives up the second.
+  worker.handle("q", (n, { signal }) => {
+    if (n === 2) worker.stop();
+    return new Promise((resolve) => n === 1 && signal.addEventListener("abort", () => setTimeout(resolve, 1_999)));
+  });
+  await worker.run();
+  expect(events.of("acked").map(({ job }) => job.id)).toEqual(["job_1"]);
+  expect(events.of("given_up").map(({ job }) => job.id)).toEqual(["job_2"]);
 });

@@ -23,6 +23,8 @@ import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 const lastReleaseMs = 5_000;
 /** After their signals have fired at a shutdown, handlers have this long for a last checkpoint. */
 const lastCheckpointMs = 2_000;
+/** After that, the results and failures that the server has not confirmed have this long to reach it. */
+const lastResultsMs = 2_000;
 /** Nothing is fetched while this many failures and releases wait for the server. */
 const reportsMax = 2_000;
 /** Handlers that never wait start each other without the event loop running. After this time it gets a turn. */
@@ -307,7 +309,7 @@ export class Deliveries {
 
   /**
    * Lets running jobs finish within `shutdownTimeoutMs`. Then their signals fire, and 2 s later the rest is released:
-   * another worker takes over at once, and the attempt does not count.
+   * another worker takes over at once, and the attempt does not count. Results that are ready by then are still sent.
    */
   async finish(): Promise<void> {
     clearTimeout(this.overdueTimer);
@@ -316,16 +318,20 @@ export class Deliveries {
     const by = new CorvoError("the worker stops", { code: "aborted", reason: "SHUTDOWN" });
     for (const delivery of this.held.values()) if (delivery.state === "running") delivery.interrupt(by);
     await this.whenEmpty(lastCheckpointMs);
-    await Promise.all([...this.held.values()].map((delivery) => this.giveUp(delivery)));
+    const unfinished = [...this.held.values()].filter(({ state }) => state !== "finished");
+    await Promise.all([...unfinished.map((delivery) => this.giveUp(delivery)), this.whenEmpty(lastResultsMs)]);
+    // These are not released, because a result that the server has not confirmed may have reached it.
+    for (const { job, timer } of this.held.values()) {
+      clearTimeout(timer);
+      this.worker.emit({ type: "given_up", job });
+    }
     this.over.abort();
   }
 
   private async giveUp(delivery: Delivery): Promise<void> {
     clearTimeout(delivery.timer);
-    if (delivery.state === "lost") return;
+    if (delivery.state === "lost") return this.forget(delivery);
     this.worker.emit({ type: "given_up", job: delivery.job });
-    // A result that the server has not acknowledged may have reached it.
-    if (delivery.state === "finished") return;
     delivery.end(new CorvoError("the worker has stopped", { code: "aborted", reason: "SHUTDOWN" }));
     await this.release(delivery, { timeoutMs: lastReleaseMs });
   }

@@ -23,6 +23,8 @@ const cancelFetchMs = 2_000;
  * several may fail before one reaches the leader. With the default lease, that is the largest back-off.
  */
 const triesPerLease = 12;
+/** The largest back-off during a shutdown. After a longer one, the worker might exit without another try. */
+const stoppingBackoffMsMax = 250;
 /** With these codes the server will not change its mind about a fetch. */
 const finalCodes = new Set(["invalid_argument", "unauthenticated", "permission_denied", "unimplemented"]);
 
@@ -232,7 +234,8 @@ export class WorkLoop {
   }
 
   private backOff(during: "ack" | "fetch", error: CorvoError, failures: number, fetches: boolean, signal: AbortSignal) {
-    const capMs = fetches ? (this.worker.options.leaseSeconds * 1000) / triesPerLease : Number.POSITIVE_INFINITY;
+    let capMs = fetches ? (this.worker.options.leaseSeconds * 1000) / triesPerLease : Number.POSITIVE_INFINITY;
+    if (this.isStopping) capMs = stoppingBackoffMsMax;
     const retryInMs = Math.max(
       error.retryAfterMs ?? 0,
       Math.min(capMs, jitteredMs(failures, this.worker.client.backoff)),

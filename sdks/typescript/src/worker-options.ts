@@ -181,7 +181,7 @@ function warningOf(event: WorkerEvent): string | undefined {
     case "stuck":
       return `the handler of job ${event.job.id} of "${event.job.queue}" ignores its signal; its slot was freed, but it may still be running`;
     case "given_up":
-      return `job ${event.job.id} did not end before the worker stopped`;
+      return `job ${event.job.id} did not end, or the server did not confirm its end, before the worker stopped`;
     case "blocked":
       return `the event loop was blocked for ${Math.round(event.forMs)} ms; jobs in hand: ${event.jobs.slice(0, 10).join(", ")}`;
     case "connection_lost":

@@ -36,6 +36,8 @@ _TRIES_PER_LEASE = 12
 After a leader change, several may fail before one reaches the leader. With the default lease, that is the largest
 back-off.
 """
+_STOPPING_BACKOFF_S = 0.25
+"""The largest back-off during a shutdown. After a longer one, the worker might exit without another try."""
 _ANSWER_S = 30.0
 """For an answer, beyond the time that the server may wait for jobs."""
 _CANCEL_S = 2.0
@@ -97,6 +99,7 @@ class FrameLoop:
         self._acking: _Exchange | None = None
         self._is_woken = False
         self._is_ended = False
+        self._longest_backoff = options.lease / _TRIES_PER_LEASE
         self.answered_at = 0.0
 
     @property
@@ -122,7 +125,8 @@ class FrameLoop:
             self._loop.call_soon(self._send)
 
     def stop_waiting(self) -> None:
-        """Cancels the fetches that wait for a job."""
+        """Cancels the fetches that wait for a job, because the worker is shutting down."""
+        self._longest_backoff = _STOPPING_BACKOFF_S
         for exchange in self._exchanges:
             if not exchange.frame.acks:
                 exchange.wire.end()
@@ -231,7 +235,7 @@ class FrameLoop:
                     post(self._loop, self._jobs.fail, error)  # the results still get their chance while it drains
                 elif final(error):
                     raise
-                backoff = min(options.lease / _TRIES_PER_LEASE, connection.backoff.wait(failures))
+                backoff = min(self._longest_backoff, connection.backoff.wait(failures))
                 wait = max(error.retry_after or 0.0, backoff)
                 failures += 1
                 detail = "ack" if frame.acks else "fetch"
