@@ -37,6 +37,15 @@ async def fails(task: str) -> None:
     raise LookupError(task)
 
 
+@corvo.job("process-without-rule", process=True, max_attempts=1)
+def without_rule(task: str) -> None:
+    raise LookupError(task)
+
+
+def discard(error: Exception) -> corvo.Outcome:
+    return corvo.Discard(f"the worker discards {error!r}")
+
+
 @corvo.job("process-dies", process=True, max_attempts=1)
 def dies(task: None) -> None:
     os._exit(7)

@@ -168,6 +168,8 @@ async def test_a_worker_that_the_server_rejects_ends_its_supervisor(worker, tmp_
         ("some_tasks --concurrency 0", 2, "--concurrency must be a whole number from 1"),
         ("some_tasks --queues q --health 80x", 2, "--health must be an address"),
         ("some_tasks --lifespan some_tasks:kept", 2, "'some_tasks:kept' is not a function"),
+        ("some_tasks --queues q --on-event asyncio:sleep", 2, "--on-event must be a plain function"),
+        ("some_tasks --queues q --on-error asyncio:sleep", 2, "--on-error must be a plain function"),
         ("some_tasks --max-memory 512", 2, "such as 512MiB"),
         ("some_tasks --reload-dir .", 2, "--reload-dir needs --reload"),
     ],

@@ -4,7 +4,7 @@ import asyncio
 import os
 
 import pytest
-from handlers import dies, fails, hangs, late, signalled, square, steps, threads
+from handlers import dies, discard, fails, hangs, late, signalled, square, steps, threads, without_rule
 from real_server import RealServer
 from watching import Events
 
@@ -31,7 +31,11 @@ async def test_a_process_calls_as_its_worker(client: corvo.Client, server: RealS
 
 
 async def test_rules_and_crashes_of_a_process(client: corvo.Client) -> None:
-    async with corvo.Worker(client, [fails, dies]):
+    with pytest.raises(TypeError, match="on_error must be a function at the top level"):
+        corvo.Worker(client, [without_rule], on_error=lambda _: None)
+    async with corvo.Worker(client, [fails, without_rule, dies], on_error=discard):
+        with pytest.raises(corvo.JobFailedError, match="the worker discards LookupError"):
+            await client.call(without_rule, "x", timeout=60)
         with pytest.raises(corvo.JobFailedError, match="no x"):
             await client.call(fails, "x", timeout=60)
         with pytest.raises(corvo.JobFailedError, match="the process of the handler ended with exit code 7"):

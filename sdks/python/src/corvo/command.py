@@ -33,7 +33,7 @@ from .fetched_job import FetchedJob
 from .job import JobDefinition
 from .signals import handling, stopping_signals
 from .worker import Worker
-from .worker_options import WorkerEvent
+from .worker_options import WorkerEvent, reject_async
 
 log = logging.getLogger("corvo")
 
@@ -294,6 +294,7 @@ class _WorkerProcess:
         hooks = {name: import_hook(getattr(options, name)) for name in ("lifespan", "on_error")}
         given = {name: getattr(options, name) for name in _WORKER_OPTIONS}
         try:
+            reject_async(on_event=self._listener)
             self._client = connect(**application.connection)
             self._worker = Worker(
                 self._client,
@@ -305,7 +306,7 @@ class _WorkerProcess:
                 **given,
             )
         except (ValueError, TypeError) as error:
-            names = rf"^({'|'.join(given)})\b|schedule_set"
+            names = rf"^({'|'.join(given)}|on_error|on_event)\b|schedule_set"
             raise CommandError(re.sub(names, lambda name: _flag(name[0]), str(error)), 2) from error
         if options.health is not None and not options.health.rpartition(":")[2].isdecimal():
             raise CommandError(f"--health must be an address such as :8081, not {options.health!r}", 2)

@@ -112,7 +112,7 @@ class Deliveries:
         self._finishing = False
         self._prefetch = Prefetch(options.prefetch, options.concurrency)
         self._wait_timer: asyncio.TimerHandle | None = None
-        self._processes = Processes(handling.around)
+        self._processes = Processes(handling.around, handling.on_error)
         self.frames = FrameLoop(connection, servers, options, handling.definitions, self)
         self.threads = Threads("corvo-handler")
         self.leases: dict[str, Held] = {}

@@ -23,7 +23,7 @@ from .connection import Connection
 from .delivery import Job, Standing, SyncJob
 from .errors import CorvoError, JobCancelledError
 from .http1 import Metadata
-from .job import JobDefinition
+from .job import JobDefinition, OnError
 from .outcome import Failed, Outcome, Release
 from .process_group import kill_group, lead_group, reap_group
 from .signals import accept_signals, handling, held_back
@@ -47,8 +47,8 @@ def place_of(definition: JobDefinition[Any, Any]) -> tuple[str, str]:
 class Processes:
     """One process per running job. They are kept for the next ones. Each method is called in the thread of a job."""
 
-    def __init__(self, around: AroundJob | None) -> None:
-        self._around = around
+    def __init__(self, around: AroundJob | None, on_error: OnError | None) -> None:
+        self._hooks = (around, on_error)
         self._idle: list[_Process] = []
         self._busy: set[_Process] = set()
 
@@ -58,7 +58,7 @@ class Processes:
         self._busy.add(process)
         standing.on_cancel = process.cancel
         try:
-            outcome = process.work(definition, job, self._around)
+            outcome = process.work(definition, job, pickle.dumps(self._hooks))
         except (EOFError, OSError):
             process.kill()
             code = process.exit_code
@@ -98,9 +98,9 @@ class _Process:
             self._process.start()
         other.close()
 
-    def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], around: AroundJob | None) -> Outcome:
+    def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], pickled_hooks: bytes) -> Outcome:
         self.jobs += 1
-        self._pipe.send((*place_of(definition), job._message.SerializeToString(), pickle.dumps(around)))
+        self._pipe.send((*place_of(definition), job._message.SerializeToString(), pickled_hooks))
         while True:
             message = self._pipe.recv()
             if isinstance(message, Outcome):
@@ -199,10 +199,11 @@ def _serve(pipe: Pipe) -> None:
 def _do_jobs(pipe: Pipe, standing: Standing) -> None:
     while True:
         try:
-            module, name, message, pickled_hook = pipe.recv()
+            module, name, message, pickled_hooks = pipe.recv()
         except EOFError:
             return
-        around = pickle.loads(pickled_hook)  # first, because Django's hook sets up what the import below needs
+        # This comes first, because Django's `around` sets up what `on_error` and the import below need.
+        around, on_error = pickle.loads(pickled_hooks)
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
         wire = _Forwarding(pipe)
         connection = Connection(wire, tries=1)
@@ -210,7 +211,7 @@ def _do_jobs(pipe: Pipe, standing: Standing) -> None:
         job: Job[Any, Any] = Job(
             FetchBatchJob.FromString(message), definition.payload.decode, connection, None, standing
         )
-        work = attempt(definition, job, partial(call_handler, around=around))
+        work = attempt(definition, job, partial(call_handler, around=around), on_error=on_error)
         # Under a running event loop, a `def` handler could use neither `asyncio.run` nor Django's ORM.
         outcome = asyncio.run(work) if definition.is_async else run(work)
         wire.end()
@@ -235,7 +236,9 @@ def _sendable(outcome: Outcome) -> Outcome:
     return outcome
 
 
-def by_queue(jobs: Iterable[JobDefinition[Any, Any]], around: AroundJob | None) -> dict[str, JobDefinition[Any, Any]]:
+def by_queue(
+    jobs: Iterable[JobDefinition[Any, Any]], around: AroundJob | None, on_error: OnError | None
+) -> dict[str, JobDefinition[Any, Any]]:
     """What a worker does. Raises if a job cannot run in it."""
     found: dict[str, JobDefinition[Any, Any]] = {}
     for one in jobs:
@@ -245,11 +248,12 @@ def by_queue(jobs: Iterable[JobDefinition[Any, Any]], around: AroundJob | None) 
             raise ValueError(f"queue {one.queue!r} has two handlers")
         if one.process:
             place_of(one)
-            try:
-                pickle.dumps(around)
-            except (pickle.PicklingError, AttributeError, TypeError) as error:
-                remedy = "so around_job must be a function at the top level of a module"
-                raise TypeError(f"job {one.queue!r} has process=True, {remedy}") from error
+            for name, hook in (("around_job", around), ("on_error", on_error)):
+                try:
+                    pickle.dumps(hook)
+                except (pickle.PicklingError, AttributeError, TypeError) as error:
+                    remedy = f"so the worker's {name} must be a function at the top level of a module"
+                    raise TypeError(f"job {one.queue!r} has process=True, {remedy}") from error
         found[one.queue] = one
     if not 1 <= len(found) <= 100:
         raise ValueError(f"a worker serves 1 to 100 queues, not {len(found)}")

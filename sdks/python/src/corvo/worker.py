@@ -19,7 +19,7 @@ from .process import by_queue
 from .schedule_set import ScheduleSet
 from .signals import stopping_signals
 from .threads import post
-from .worker_options import WorkerEvent, log_event, worker_options
+from .worker_options import WorkerEvent, log_event, reject_async, worker_options
 
 
 class Worker:
@@ -80,18 +80,20 @@ class Worker:
                 handler's own thread or process. Use it for thread-local state, such as Django's database connections.
                 It gets a `SyncJob` for a `def` handler, and a `Job` for an `async def` handler, where it runs on the
                 event loop and may be an asynchronous context manager. An exception from it fails the attempt.
-            on_error: For exceptions for which the job has no rule. See `job`.
+            on_error: For exceptions for which the job has no rule. See `job`. If a job has `process=True`, this and
+                `around_job` run in its process, so they must be defined at the top level of a module.
             on_event: Called from several threads. Default: logs warnings with the logger `corvo`.
 
         Raises:
             ValueError: An option is out of range.
-            TypeError: A job has no handler.
+            TypeError: A job has no handler, or `on_error` or `on_event` is an `async def` function.
         """
+        reject_async(on_error=on_error, on_event=on_event)
         self._client = client
         self._options = worker_options(
             concurrency, prefetch, lease, wait, order, shutdown_timeout, stuck_grace, worker_id, hostname, self._told
         )
-        self._definitions = by_queue(jobs, around_job)
+        self._definitions = by_queue(jobs, around_job, on_error)
         self._around_job = around_job
         self._schedules = ScheduleSet(schedule_set)
         for job in self._definitions.values():
@@ -122,7 +124,7 @@ class Worker:
 
         Call it before `run`, or on the event loop of `run`. Raises like the constructor.
         """
-        definitions = by_queue([*self._definitions.values(), job], self._around_job)
+        definitions = by_queue([*self._definitions.values(), job], self._around_job, self._on_error)
         self._schedules.add(job)
         self._definitions.update(definitions)
         if self._jobs:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import math
 import os
@@ -95,6 +96,13 @@ class WorkerOptions:
             self.on_event(event)
         except Exception:
             log.exception("on_event failed")
+
+
+def reject_async(**hooks: object) -> None:
+    """Raises `TypeError` for an `async def` function among hooks that are called but never awaited."""
+    for name, hook in hooks.items():
+        if inspect.iscoroutinefunction(hook):
+            raise TypeError(f"{name} must be a plain function, because the worker does not await it: remove `async`")
 
 
 def worker_options(
