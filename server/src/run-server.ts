@@ -175,6 +175,7 @@ export async function startServer(
     const listening = closers.add(await listen(groups, observers, restart, port));
     const { address, connectionFailed } = listening;
     for (const { replica, cluster } of groups) replica.pauses.isReachable = () => !cluster?.hasPeers || cluster.leads;
+    for (const membership of memberships) membership.servesClients = true;
     void whenMustReopen(memberships).then(restart.request);
     warnIfShardsAreIdle(groups[0]);
     announceReady(listening, groups[0]);

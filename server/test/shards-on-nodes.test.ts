@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { Code } from "@connectrpc/connect";
 import { sleep } from "@corvo/protocol";
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { until } from "../../conformance/test/cluster/nodes.js";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { admin, as } from "./auth-server.js";
 import { CodeqClient, staticToken } from "./codeq-server.js";
@@ -347,7 +348,18 @@ test("the leaders are spread again after a rolling restart", async () => {
   const expectJobs = await addJobs("restart");
   for (const node of [0, 1, 2]) {
     await nodes[node].stop();
-    await start(node);
+    const { rest } = nodes[(node + 1) % 3];
+    const isBack = async (): Promise<boolean> => {
+      const { reachable, behind } = (await rest.get("cluster/status", admin)).json.nodes.find(
+        ({ id }: { id: string }) => id === names[node],
+      );
+      return reachable && !behind;
+    };
+    while (await isBack()) await sleep(clock, 10);
+    // An operator stops the next node as soon as the status shows that this one is back.
+    const first = await Promise.race([start(node).then(() => "started"), until(isBack, 1).then(() => "shown")]);
+    expect(first).toBe("started");
+    await until(isBack);
   }
   await evenLeaders();
   await expectJobs(2);

@@ -114,6 +114,18 @@ test("a call ends when connections to the leader find nobody who answers", async
   rest.close();
 });
 
+test("a call waits for a leader that was elected while it is still starting", async () => {
+  const { http, listener } = await peer();
+  let tries = 0;
+  const whenLeader = async () => {
+    if (++tries === 3) http.on("/", (stream) => stream.respond({ ":status": 201 }, { endStream: true }));
+    return { peerAddress: listener.address, clientUrl: "" };
+  };
+  const rest = new Rest(await follower({ http: (await peer()).http, whenLeader } as unknown as Cluster, false));
+  expect((await rest.post("a", "x")).status).toBe(201);
+  rest.close();
+});
+
 test.each([true, false])("a leader is lost while it executes a call: it may be repeated: %s", async (mayRepeat) => {
   const { http, listener } = await peer();
   let calls = 0;

@@ -3,6 +3,7 @@ import type { ClientHttp2Stream } from "node:http2";
 import {
   answerError,
   endOnlyWhenComplete,
+  misdirected,
   type NodeRequest,
   type NodeResponse,
   type RpcError,
@@ -36,7 +37,8 @@ export async function forwardStream(
   const answer = { headers: {}, trailers, parts: [], rest: stream };
   stream.on("trailers", (received) => Object.assign(trailers, received));
   const [headers] = await Promise.race([once(stream, "response"), once(stream, "close")]).catch(() => []);
-  if (typeof headers !== "object") return res.destroyed ? undefined : answerError(req, res, isRpc, leaderGone());
+  if (typeof headers !== "object" || headers[":status"] === misdirected)
+    return res.destroyed ? undefined : answerError(req, res, isRpc, leaderGone());
   if (namesLeader && leader.clientUrl !== "") headers[leaderHeader] = leader.clientUrl;
   await passOn({ ...answer, headers }, req, res);
 }

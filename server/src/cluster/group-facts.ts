@@ -19,7 +19,7 @@ export interface MemberInGroup {
   wasHeard: boolean;
   /** It has announced a clean stop, and has not connected since. */
   hasStopped: boolean;
-  /** Its state is not recent. */
+  /** It is still starting, or its state is not recent. */
   isBehind: boolean;
   /** Nothing speaks against it as the leader. */
   mayLead: boolean;

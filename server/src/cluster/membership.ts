@@ -82,6 +82,8 @@ export class Membership implements Cluster {
   readonly addresses: Addresses;
   /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
   inAllShards: readonly Membership[] = [];
+  /** False while the node starts. It takes part in Raft before that, and reports itself as behind. */
+  servesClients = false;
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
   /** Engine level of the first shard. Undefined: this is that one. */
@@ -390,6 +392,7 @@ export class Membership implements Cluster {
   /** A member has connected. */
   private greeted(hello: PeerHello): void {
     this.stopped.delete(Number(hello.sender));
+    this.reports.greeted(Number(hello.sender), hello.bootId);
     this.leaseTimes.consider(hello.electionTimeoutMs);
     try {
       this.acknowledgements?.assertHeld(hello.acknowledged);
@@ -439,7 +442,7 @@ export class Membership implements Cluster {
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
       resigned: this.health?.hasResigned,
-      behind: this.isBehind,
+      behind: this.isBehind || !this.servesClients,
     };
   }
 }

@@ -77,6 +77,7 @@ export class NodeReports {
   /** Syncs of the logs of all shards of this node. */
   readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
+  private readonly bootIds = new Map<number, string>();
   private readonly ownPace = new Pace();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
 
@@ -86,6 +87,13 @@ export class NodeReports {
     private readonly clock: Clock,
     private readonly member = 0,
   ) {}
+
+  /** A member has connected. If it has restarted, its former reports no longer apply. */
+  greeted(id: number, bootId: Uint8Array): void {
+    const text = Buffer.from(bootId).toString("hex");
+    if (this.bootIds.get(id) !== text) this.nodes.delete(id);
+    this.bootIds.set(id, text);
+  }
 
   /** `nowMs`: wall clock of this node. */
   heard(id: number, report: PeerReport, nowMs: number): void {
@@ -131,9 +139,9 @@ export class NodeReports {
     return this.onBackup();
   }
 
-  /** Whether another member has reported that its state is not recent. */
+  /** Whether another member is starting or its state is not recent. That is assumed until it has reported. */
   isBehind(id: number): boolean {
-    return this.nodes.get(id)?.report.behind === true;
+    return this.nodes.get(id)?.report.behind !== false;
   }
 
   /** Facts about another member. Empty: it has not reported. */

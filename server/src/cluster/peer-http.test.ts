@@ -44,7 +44,7 @@ test("a request reaches the handler of its path, and both bodies arrive whole", 
   const { status, body } = await answer(stream);
   expect([status, body.equals(large)]).toEqual([200, true]);
   const unknown = one.http.request(two.address, { ":path": "/elsewhere" });
-  expect((await answer(unknown)).status).toBe(404);
+  expect((await answer(unknown)).status).toBe(421);
 });
 
 test("links of Raft and requests share the port", async () => {

@@ -2,7 +2,7 @@ import http2 from "node:http2";
 import type { Socket } from "node:net";
 import { type Clock, repeat } from "@corvo/protocol";
 import type { TlsLinks } from "@corvo/raft";
-import { detachChunks, keepSession, transportLimits } from "@corvo/transport";
+import { detachChunks, keepSession, misdirected, transportLimits } from "@corvo/transport";
 import { ResetAllowance } from "./reset-allowance.js";
 
 const { sessionMemoryMiB } = transportLimits;
@@ -221,7 +221,8 @@ export class PeerHttp {
     for (const start of this.#handlers.keys()) if (path.startsWith(start) && start.length > best.length) best = start;
     const handler = this.#handlers.get(best);
     if (handler !== undefined) return handler(stream, headers, rawHeaders);
+    // A node votes, and can even be elected, before it serves calls. This status makes the other node try again.
     stream.on("error", () => {});
-    stream.respond({ ":status": 404 }, { endStream: true });
+    stream.respond({ ":status": misdirected }, { endStream: true });
   }
 }

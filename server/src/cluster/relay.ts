@@ -84,7 +84,6 @@ async function send(http: Membership["http"], address: string, { command, isDryR
   const asked = askLeader(http, address, { ":method": "POST", ":path": path }, body, new AbortController().signal);
   const answer = await asked.catch(() => "unsent" as const); // the connection was just ending
   if (answer === "lost") return outcomeUnknown();
-  // A node that is still starting does not know the path yet.
   if (typeof answer === "string" || Number(answer.headers[":status"]) !== 200) return notLeader();
   try {
     return deserialize(Buffer.concat([...answer.parts, ...(answer.rest ? [await buffer(answer.rest)] : [])]));

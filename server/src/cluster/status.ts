@@ -47,12 +47,26 @@ export function memberRows(
     const voter = isEverywhere(groups, name, ({ voter }) => voter);
     const rejoining = !isEverywhere(groups, name, ({ rejoining }) => !rejoining);
     const reachable = isEverywhere(groups, name, ({ isReachable }) => isReachable);
+    const behind = reachable && !isEverywhere(groups, name, ({ isBehind }) => !isBehind);
     const others = !reachable ? "" : id === raft.leaderId ? "Leader" : "Follower";
     const role = rejoining ? "Rejoining" : self ? state : others;
     const lag = BigInt(lags.reduce((sum, one) => sum + (one.get(name) ?? 0), 0));
     const address = self ? membership.self.peerAddress : membership.addresses.of(member);
     const facts = self ? own : reports.of(id);
-    return { id: name, address, voter, role, self, clientUrl, version, engineLevelMax, reachable, lag, ...facts };
+    return {
+      id: name,
+      address,
+      voter,
+      role,
+      self,
+      clientUrl,
+      version,
+      engineLevelMax,
+      reachable,
+      behind,
+      lag,
+      ...facts,
+    };
   });
 }
 

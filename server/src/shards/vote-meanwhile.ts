@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { repeat } from "@corvo/protocol";
-import { misdirected } from "@corvo/transport";
 import { readClusterFile } from "../cluster/cluster-file.js";
 import { mustRejoin, openMembership } from "../cluster/place.js";
 import type { Log } from "../log.js";
@@ -74,11 +73,6 @@ async function openVoter(
   };
   const stores = voter.add(await openStoresOfShard(options, { shard }, log, stop, known, () => {}));
   const membership = voter.add(await openMembership(known, stores, options, port, log, stop));
-  // Calls go to a node that serves.
-  membership.http.on("/", (stream) => {
-    stream.on("error", () => {});
-    stream.respond({ ":status": misdirected }, { endStream: true });
-  });
   const reopened = membership.mustReopen.then(() => stop(new Error("it got a copy of the state")));
   detach("closing a shard that only votes", reopened);
   const opened = await startReplica(stores, await compileCore(), options, log, stop, membership);

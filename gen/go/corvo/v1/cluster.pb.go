@@ -817,8 +817,10 @@ type ClusterNode struct {
 	HeardAt *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=heard_at,json=heardAt,proto3" json:"heard_at,omitempty"`
 	// Highest engine level that its program knows. It knows all lower ones, too.
 	EngineLevelMax uint32 `protobuf:"varint,19,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// True if the node is reachable, but is still starting or has not caught up with the leader.
+	Behind        bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
@@ -982,6 +984,13 @@ func (x *ClusterNode) GetEngineLevelMax() uint32 {
 		return x.EngineLevelMax
 	}
 	return 0
+}
+
+func (x *ClusterNode) GetBehind() bool {
+	if x != nil {
+		return x.Behind
+	}
+	return false
 }
 
 // A node that joins.
@@ -2088,7 +2097,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xc0\x05\n" +
+	"queueDepth\"\xd8\x05\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2112,7 +2121,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"snapshotAt\x120\n" +
 	"\x0fclock_offset_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rclockOffsetMs\x125\n" +
 	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\x12(\n" +
-	"\x10engine_level_max\x18\x13 \x01(\rR\x0eengineLevelMax\"\x9f\x03\n" +
+	"\x10engine_level_max\x18\x13 \x01(\rR\x0eengineLevelMax\x12\x16\n" +
+	"\x06behind\x18\x14 \x01(\bR\x06behind\"\x9f\x03\n" +
 	"\x12JoinClusterRequest\x12b\n" +
 	"\anode_id\x18\x01 \x01(\tBI\x8a\xb5\x18E@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01\x1dnode_id and addr are requiredR\x06nodeId\x12=\n" +
 	"\x04addr\x18\x02 \x01(\tB)\x8a\xb5\x18%X\x01`\xff\x01\xaa\x01\x1dnode_id and addr are requiredR\x04addr\x12\x14\n" +

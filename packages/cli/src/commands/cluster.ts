@@ -16,6 +16,7 @@ interface Node {
   version?: string;
   /** Undefined: the server is Corvo v0.3. */
   reachable?: boolean;
+  behind?: boolean;
   lag?: number;
   sync_p99_us?: number;
   engine_level_max?: number;
@@ -42,7 +43,7 @@ const status: CommandSpec = {
   watch: true,
   examples: ["corvo cluster status", "corvo cluster status --wait --timeout 5m", "corvo cluster status -o json"],
   flags: [
-    { flags: "--wait", description: "wait until there is a leader and all nodes answer" },
+    { flags: "--wait", description: "wait until there is a leader, and all nodes have started and caught up" },
     { flags: "--voters <n>", description: "with --wait: also until so many nodes vote" },
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
@@ -87,7 +88,7 @@ const hasLeaders = ({ leader_id, groups = [] }: ClusterStatus): boolean =>
 
 const isWhole = (cluster: ClusterStatus, voters: number): boolean =>
   hasLeaders(cluster) &&
-  cluster.nodes.every(({ reachable }) => reachable !== false) &&
+  cluster.nodes.every(({ reachable, behind }) => reachable !== false && !behind) &&
   cluster.nodes.filter(({ voter }) => voter).length >= voters;
 
 /** Says how many more failures the cluster tolerates. `spare` is the number of voters that answer beyond a majority. */

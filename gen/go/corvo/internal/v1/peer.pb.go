@@ -549,7 +549,7 @@ type PeerReport struct {
 	SyncP99Us uint32 `protobuf:"varint,16,opt,name=sync_p99_us,json=syncP99Us,proto3" json:"sync_p99_us,omitempty"`
 	// True: it has given leadership up for its health within the last 5 minutes.
 	Resigned bool `protobuf:"varint,17,opt,name=resigned,proto3" json:"resigned,omitempty"`
-	// True: it lacks what the leader had 5 s ago, or has not caught up since its start.
+	// True if it does not serve clients yet, has not caught up since its start, or lacks what the leader had 5 s ago.
 	Behind        bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

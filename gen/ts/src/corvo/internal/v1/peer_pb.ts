@@ -395,7 +395,7 @@ export type PeerReport = Message<"corvo.internal.v1.PeerReport"> & {
   resigned: boolean;
 
   /**
-   * True: it lacks what the leader had 5 s ago, or has not caught up since its start.
+   * True if it does not serve clients yet, has not caught up since its start, or lacks what the leader had 5 s ago.
    *
    * @generated from field: bool behind = 18;
    */
