@@ -143,6 +143,14 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "outbox schema, relay, status",
+    cases: [
+      { line: "outbox schema postgres", out: /^CREATE TABLE corvo_outbox \(/ },
+      { line: "outbox relay mysql://app@localhost/shop", code: 2, err: /must start with postgres:\/\/ or sqlite:/ },
+      { line: "outbox status", code: 2, err: /the database is missing/ },
+    ],
+  },
+  {
     command: "schedule pause, resume, run, delete",
     cases: [
       { line: "schedule pause {queue}", given: aSchedule, out: "Schedule {queue} paused\n" },

@@ -22,6 +22,8 @@ STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job
 # JSON Schema cannot compare two fields, or two parameters.
 BETWEEN_FIELDS = (
     "the queue of the first chain step must be the queue of the job",
+    "callback_options needs a callback_queue",
+    "the first step of a chain is the job itself; give its options in the request",
     "name or cron is required",
 )
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.

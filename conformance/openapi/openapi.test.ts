@@ -132,4 +132,6 @@ const errorsOfValidRequests = [
   /^JOIN_ERROR /,
   // JSON Schema cannot compare two fields, or two parameters.
   /(the queue of the first chain step must be the queue of the job|name or cron is required)$/,
+  // The document has one schema for the options of all steps and callbacks, so it cannot say where they make no sense.
+  /(callback_options needs a callback_queue|the first step of a chain is the job itself; .*)$/,
 ];
