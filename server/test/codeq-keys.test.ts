@@ -108,7 +108,7 @@ test("each method has the rule of its equal", () => {
     const { roles } = accessOf(equal, restExtensions);
     const more = accessOf(method, restExtensions).roles.filter((role) => !roles.includes(role));
     // codeQ's workers may ask who leads.
-    expect([method.name, more]).toEqual([method.name, method === operation.getRaftStatus ? ["worker"] : []]);
+    expect([method.name, more]).toEqual([method.name, method === operation.getRaftStatus ? ["worker", "app"] : []]);
   }
 });
 

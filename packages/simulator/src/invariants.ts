@@ -223,7 +223,7 @@ export class Invariants {
     if (key && this.#held.get(key)?.jobId === jobId) this.#held.delete(key);
   }
 
-  /** A job that no client added must be one that the server may have added. Its queue is unknown until it is leased. */
+  /** A job that no client added must be one that the server may have added. Its queue and options are unknown until it is leased. */
   #job(jobId: string, grant?: Grant): JobHistory {
     const known = this.#jobs.get(jobId);
     if (known) return known;
@@ -232,7 +232,7 @@ export class Invariants {
       return one?.active === true && one.leaseEndsMs >= this.#servingMs;
     };
     this.#workflows.follower(jobId, grant, leased);
-    const job = { ...unknownJob, queue: grant?.queue ?? "" };
+    const job = { ...unknownJob };
     this.#jobs.set(jobId, job);
     return job;
   }
@@ -240,7 +240,7 @@ export class Invariants {
   #granted(grant: Grant, asked: readonly string[]): void {
     const { jobId, fence, attempt } = grant;
     const job = this.#job(jobId, grant);
-    job.queue ||= grant.queue;
+    if (job.queue === "") Object.assign(job, { queue: grant.queue, max: Math.max(1, grant.maxRetries) });
     this.#workflows.granted(jobId);
     assert(
       asked.includes(grant.queue) && job.queue === grant.queue,

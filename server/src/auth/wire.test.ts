@@ -2,16 +2,16 @@ import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, it } from "vitest";
 import { countOf } from "./wire.js";
 
-const enqueues = countOf(pb.LifecycleStreamRequestSchema.field.enqueues);
+const acks = countOf(pb.LifecycleStreamRequestSchema.field.acks);
 const item = "0a027a7a12027b7d";
 const bytes = (hex: string): Uint8Array => Buffer.from(hex.replaceAll(" ", ""), "hex");
 
 it.each([
-  ["behind a group", `0801 cb3ecc3e 4208 ${item}`, 1],
-  ["behind a field with the wire type of another", `0d01 4208 ${item}`, 1],
-  ["in a malformed frame", `4209 ${item}`, undefined],
+  ["behind a group", `0801 cb3ecc3e 3a08 ${item}`, 1],
+  ["behind a field with the wire type of another", `0d01 3a08 ${item}`, 1],
+  ["in a malformed frame", `3a09 ${item}`, undefined],
 ])("counts as the handler does: %s", (_name, hex, count) => {
-  expect(enqueues(bytes(hex))).toBe(count);
+  expect(acks(bytes(hex))).toBe(count);
 });
 
 it("reads 32 bits of a count, as the handler does", () => {
