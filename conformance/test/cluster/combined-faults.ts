@@ -7,6 +7,9 @@
 // - Two nodes have damaged files, so that no majority is left. The third node must still have its jobs.
 // - A node has lost data in a way that it cannot detect. A node that holds that data must then report that it has
 //   diverged, and every job must still be on some node's disk.
+//
+// One loss cannot be reported, as ARCHITECTURE.md explains. If a node loses its freshest records, and the intact node has
+// not yet heard that the last of them was committed, that record looks like any uncommitted one. Such losses are counted.
 import { type Disk, directoryOf, readWholeFile } from "@corvo/storage";
 
 /** What a node reports. A `damaged` node waits for the data of the others. */
@@ -143,7 +146,11 @@ export class CombinedFaults {
   readonly jobs = new Map<string, string>();
   /** What has been done to the cluster. */
   readonly story: string[] = [];
+  /** How many jobs were lost in the one way that no node can notice. */
+  unreportable = 0;
   private sent = 0;
+  /** The ID of the job that was acknowledged last before this round's `freshLoss`. */
+  private lastBeforeLoss = "";
 
   constructor(
     private readonly testbed: Testbed,
@@ -173,6 +180,7 @@ export class CombinedFaults {
     const rolledBack = faults.find(({ kind }) => kind === "rollback");
     const oldCopy = rolledBack && (await this.copyOf(rolledBack.node));
     const ends: (() => unknown)[] = [];
+    this.lastBeforeLoss = "";
     for (const fault of faults) {
       // A node that crashes right after a commit does not know of that commit, and cannot report its loss.
       if (faults.some(isUndetectable)) await testbed.wait(testbed.quietMs);
@@ -261,6 +269,7 @@ export class CombinedFaults {
     await this.testbed.stop(node, "kill");
     // With fewer jobs, the other nodes may not know yet that any of them is committed.
     if (added < 3) return;
+    this.lastBeforeLoss = [...this.jobs.keys()].at(-1) as string;
     const { disk, paths } = this.testbed.files(node);
     for (const path of paths.filter(isLogSegment)) await zeroFrom(disk, path, used.get(path) ?? segmentHeaderBytes);
   }
@@ -340,8 +349,13 @@ export class CombinedFaults {
       assertNoneMissing(await testbed.missingOnDisk(intact, onAllNodes), "not on the disk of the intact node");
       return "no majority";
     }
-    if ((await testbed.leader()) !== undefined)
-      assertNoneMissing(await testbed.missingInCluster(this.jobs), "lost silently");
+    if ((await testbed.leader()) !== undefined) {
+      const missing = await testbed.missingInCluster(this.jobs);
+      if (missing.size === 1 && missing.has(this.lastBeforeLoss)) {
+        this.jobs.delete(this.lastBeforeLoss);
+        this.unreportable++;
+      } else assertNoneMissing(missing, "lost silently");
+    }
     if (!hasSettled)
       throw new Error(`The cluster has neither healed nor said why not. Its nodes report: ${conditions}.`);
     if ((await this.addJobs(1)) + (await this.addJobs(1)) === 0) throw new Error("The cluster does not accept jobs.");
@@ -376,6 +390,7 @@ export class Tally {
   readonly outcomes: Record<Outcome, number> = { healed: 0, "no majority": 0, diverged: 0 };
   readonly kinds = new Map<Fault["kind"], number>();
   jobs = 0;
+  unreportable = 0;
 
   /** Runs up to `rounds` random plans on a new cluster. */
   async runRandomPlans(testbed: Testbed, random: () => number, rounds: number): Promise<void> {
@@ -387,6 +402,7 @@ export class Tally {
       for (const { kind } of plan.faults) this.kinds.set(kind, (this.kinds.get(kind) ?? 0) + 1);
     }
     this.jobs += run.jobs.size;
+    this.unreportable += run.unreportable;
   }
 
   toString(): string {
@@ -394,6 +410,6 @@ export class Tally {
       [...counts].map(([name, count]) => `${name} ${count}`).join(", ");
     const combinations = Object.values(this.outcomes).reduce((sum, count) => sum + count);
     const outcomes = list(Object.entries(this.outcomes));
-    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs. Faults: ${list(this.kinds)}.`;
+    return `Checked ${combinations} combined faults (${outcomes}) with ${this.jobs} acknowledged jobs, and ${this.unreportable} losses that no node can report. Faults: ${list(this.kinds)}.`;
   }
 }

@@ -65,6 +65,28 @@ test.each([rollback, { kind: "freshLoss", node: 1 } as const])(
   async (loss) => expect(await runWithLoss(loss, revealingSeed)).toBe("diverged"),
 );
 
+test("no node can report the loss of the last job, if only the node that lost it knew of its commit", () =>
+  simulate(revealingSeed, async (testbed, random) => {
+    const leader = (await testbed.leader()) as number;
+    const [intact, third] = [(leader + 1) % 3, (leader + 2) % 3];
+    const [addJob, stop] = [testbed.addJob.bind(testbed), testbed.stop.bind(testbed)];
+    // The round adds three jobs at its start, and three before the loss. The third node misses only the last one.
+    testbed.addJob = async (payload) => {
+      if (payload === "job 6.") await testbed.wait(20).then(() => testbed.setIsolated(third, true));
+      return addJob(payload);
+    };
+    testbed.stop = async (node, how) => {
+      await stop(node, how);
+      if (node === intact) testbed.setIsolated(third, false);
+    };
+    const run = new CombinedFaults(testbed, random);
+    const faults: Fault[] = [
+      { kind: "freshLoss", node: leader },
+      { kind: "restart", node: intact },
+    ];
+    expect([await run.run({ faults, endOrder: [0, 1] }), run.unreportable]).toEqual(["healed", 1]);
+  }));
+
 test("found: a node that votes although its log has lost its end", () =>
   expectPlantedBugFound(revealingSeed, (seed) =>
     failsWith(
