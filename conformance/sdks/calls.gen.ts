@@ -17,6 +17,7 @@ import * as stats from "@corvo/gen/corvo/v1/stats_pb.js";
 import * as namespace from "@corvo/gen/corvo/v1/namespace_pb.js";
 import * as schedule from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as scheduling from "@corvo/gen/corvo/v1/scheduling_pb.js";
+import * as storage from "@corvo/gen/corvo/v1/storage_pb.js";
 import * as webhook from "@corvo/gen/corvo/v1/webhook_pb.js";
 
 export const generatedCalls = {
@@ -53,6 +54,9 @@ export const generatedCalls = {
   "setAgeing": { method: scheduling.SchedulingService.method.setAgeing, ...{"args":["name","ageingMs"],"fields":{"name":"name","ageingMs":"ageing_ms"}} },
   "groups": { method: scheduling.SchedulingService.method.listGroups, ...{"args":["name"],"fields":{"name":"name","group":"group","limit":"limit"}} },
   "demand": { method: scheduling.SchedulingService.method.getDemand, ...{"args":["queues"],"fields":{"queues":"queues","max":"max"}} },
+  "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["name"],"fields":{"name":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes"}} },
+  "removeRetention": { method: storage.StorageService.method.removeRetention, ...{"args":["name"],"fields":{"name":"name"}} },
+  "setTextIndex": { method: storage.StorageService.method.setTextIndex, ...{"args":["name","enabled"],"fields":{"name":"name","enabled":"enabled"}} },
   "agents.iterations": { method: agent.AgentService.method.listIterations, ...{"args":["jobId"],"fields":{"jobId":"job_id"},"result":"iterations"} },
   "agents.replay": { method: agent.AgentService.method.replayJob, ...{"args":["jobId","iteration"],"fields":{"jobId":"job_id","iteration":"from"},"result":"jobId"} },
   "agents.policies": { method: agent.AgentService.method.listApprovalPolicies, ...{"args":[],"fields":{},"result":"policies"} },

@@ -55,6 +55,8 @@ type stubs struct {
 
 	scheduling corvov1connect.SchedulingServiceClient
 
+	storage corvov1connect.StorageServiceClient
+
 	subscription corvov1connect.SubscriptionServiceClient
 
 	webhook corvov1connect.WebhookServiceClient
@@ -81,6 +83,7 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.namespace = corvov1connect.NewNamespaceServiceClient(client, url, options...)
 	s.schedule = corvov1connect.NewScheduleServiceClient(client, url, options...)
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
+	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
 	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
 	return s
@@ -574,6 +577,67 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 	request.Max = check.int32("max", o.Max)
 	response, err := checkedCall(ctx, c, check, c.rpc.scheduling.GetDemand, request)
 	return decodeDemand(response), err
+}
+
+// SetRetentionOptions holds the options of [Client.SetRetention].
+type SetRetentionOptions struct {
+	// Completed is how long completed jobs are kept. With 0, they are deleted within about a second. The longest
+	// allowed duration is 36,600 days.
+	Completed *time.Duration
+
+	// Dead is how long dead jobs are kept. With 0, they are deleted within about a second. The longest allowed
+	// duration is 36,600 days.
+	Dead *time.Duration
+
+	// Cancelled is how long cancelled jobs are kept. With 0, they are deleted within about a second. The longest
+	// allowed duration is 36,600 days.
+	Cancelled *time.Duration
+
+	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest
+	// finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+	MaxBytes *int64
+}
+
+// SetRetention sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings
+// that you omit stay as they are. The change also applies to jobs that have already finished, so a shorter
+// retention deletes jobs.
+//
+// name: The name of the queue.
+func (c *Client) SetRetention(ctx context.Context, name string, o SetRetentionOptions, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.SetRetentionRequest)
+	request.Name = check.queue(name)
+	request.CompletedMs = mapPointer(o.Completed, func(item time.Duration) int64 { return durationIn[int64](check, "completed", item, time.Millisecond) })
+	request.DeadMs = mapPointer(o.Dead, func(item time.Duration) int64 { return durationIn[int64](check, "dead", item, time.Millisecond) })
+	request.CancelledMs = mapPointer(o.Cancelled, func(item time.Duration) int64 { return durationIn[int64](check, "cancelled", item, time.Millisecond) })
+	request.MaxBytes = o.MaxBytes
+	_, err := checkedCall(ctx, c, check, c.rpc.storage.SetRetention, request, options...)
+	return err
+}
+
+// RemoveRetention removes a queue's own retention settings, so that the server's defaults apply to it again.
+// Jobs that are older than those defaults are deleted.
+//
+// name: The name of the queue.
+func (c *Client) RemoveRetention(ctx context.Context, name string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.RemoveRetentionRequest)
+	request.Name = check.queue(name)
+	_, err := checkedCall(ctx, c, check, c.rpc.storage.RemoveRetention, request, options...)
+	return err
+}
+
+// SetTextIndex turns a queue's text index on or off. Searches return the same jobs either way. Without the
+// index, a search for text reads the payloads, which is slow for very large queues. With it, each job costs more
+// CPU time and disk space.
+//
+// name: The name of the queue.
+//
+// enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the background.
+func (c *Client) SetTextIndex(ctx context.Context, name string, enabled bool, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.SetTextIndexRequest)
+	request.Name = check.queue(name)
+	request.Enabled = enabled
+	_, err := checkedCall(ctx, c, check, c.rpc.storage.SetTextIndex, request, options...)
+	return err
 }
 
 // Iterations returns the iterations of an agent job, oldest first. They remain available after the job has
@@ -3524,7 +3588,7 @@ type ClusterStatus struct {
 	// Nodes is the nodes in the cluster.
 	Nodes []NodeInfo
 
-	// LiveJobs is the number of unfinished jobs, all of which are held in memory.
+	// LiveJobs is the number of unfinished jobs.
 	LiveJobs int64
 
 	// StateBytes is the memory used by jobs and other stored data, in bytes.
@@ -3558,6 +3622,10 @@ type ClusterStatus struct {
 	// the level rises 10 minutes after every node supports a higher level, and it never falls. With several shards,
 	// this is the lowest level of any shard.
 	EngineLevel int
+
+	// DiskUsage is what uses the space in this node's data directory, for all shards together. It is returned only
+	// if you have access to all queues in the `default` namespace.
+	DiskUsage *DiskUsage
 }
 
 func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
@@ -3594,6 +3662,7 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.CommitP99 = time.Duration(message.GetCommitP99Us()) * time.Microsecond
 	value.BackupAt = timeOf(message.GetBackupAt())
 	value.EngineLevel = int(message.GetEngineLevel())
+	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
 	return value
 }
 
@@ -3802,7 +3871,7 @@ type ShardStatus struct {
 	// AppliedTotal is the number of commands that this node has applied since it started.
 	AppliedTotal int64
 
-	// LiveJobs is the number of unfinished jobs, all of which are held in memory.
+	// LiveJobs is the number of unfinished jobs.
 	LiveJobs int64
 
 	// StateBytes is the memory used by jobs and other stored data, in bytes.
@@ -3835,6 +3904,44 @@ func decodeShardStatus(message *corvov1.ShardStatus) (value ShardStatus) {
 	value.LeaderID = message.GetLeaderId()
 	value.EventsPerSecond = message.GetEventsPerSecond()
 	value.Namespaces = message.GetNamespaces()
+	return value
+}
+
+// DiskUsage is what uses the space in a node's data directory. All sizes are in bytes.
+type DiskUsage struct {
+	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
+	UnfinishedBytes int64
+
+	// Finished jobs whose retention has not expired.
+	FinishedBytes int64
+
+	// Deleted and expired jobs whose space has not been reclaimed yet.
+	ReclaimableBytes int64
+
+	// LogBytes is the Raft log.
+	LogBytes int64
+
+	// SnapshotBytes is the snapshots.
+	SnapshotBytes int64
+
+	// SearchIndexBytes is the search index.
+	SearchIndexBytes int64
+
+	// Space that is set aside, so that jobs can still finish when the disk is full.
+	ReservedBytes int64
+}
+
+func decodeDiskUsage(message *corvov1.DiskUsage) (value DiskUsage) {
+	if message == nil {
+		return value
+	}
+	value.UnfinishedBytes = message.GetUnfinishedBytes()
+	value.FinishedBytes = message.GetFinishedBytes()
+	value.ReclaimableBytes = message.GetReclaimableBytes()
+	value.LogBytes = message.GetLogBytes()
+	value.SnapshotBytes = message.GetSnapshotBytes()
+	value.SearchIndexBytes = message.GetSearchIndexBytes()
+	value.ReservedBytes = message.GetReservedBytes()
 	return value
 }
 
@@ -4263,6 +4370,18 @@ type QueueInfo struct {
 
 	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
 	Ageing time.Duration
+
+	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
+	Retention *Retention
+
+	// TextIndex is true if the words in the queue's payloads are indexed for search.
+	TextIndex bool
+
+	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
+	UnfinishedBytes int64
+
+	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
+	FinishedBytes int64
 }
 
 func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
@@ -4293,6 +4412,36 @@ func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
 	value.Why = decodeIfSet(message.GetWhy(), decodeWaitReason)
 	value.MaxGroupDepth = int(message.GetMaxGroupDepth())
 	value.Ageing = time.Duration(message.GetAgeingMs()) * time.Millisecond
+	value.Retention = decodeIfSet(message.GetRetention(), decodeRetention)
+	value.TextIndex = message.GetTextIndex()
+	value.UnfinishedBytes = message.GetUnfinishedBytes()
+	value.FinishedBytes = message.GetFinishedBytes()
+	return value
+}
+
+// Retention is how long finished jobs are kept. The server's default applies to each duration that is not set.
+type Retention struct {
+	// Completed is how long completed jobs are kept.
+	Completed *time.Duration
+
+	// Dead is how long dead jobs are kept.
+	Dead *time.Duration
+
+	// Cancelled is how long cancelled jobs are kept.
+	Cancelled *time.Duration
+
+	// MaxBytes is the most disk space that finished jobs may use, in bytes. It is 0 if there is no limit.
+	MaxBytes int64
+}
+
+func decodeRetention(message *corvov1.Retention) (value Retention) {
+	if message == nil {
+		return value
+	}
+	value.Completed = mapPointer(message.CompletedMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.MaxBytes = message.GetMaxBytes()
 	return value
 }
 
@@ -5302,6 +5451,10 @@ type FoundJobs struct {
 	// TotalAtLeast is true if the server stopped counting early, so that more than `Total` jobs may match.
 	TotalAtLeast bool
 
+	// Partial is true if the search stopped before the page was full, which happens only with `allow_partial`. Pass
+	// `Cursor` to continue, even if this page has no jobs.
+	Partial bool
+
 	// LogIndex is the log index that these results include. Pass it to another client to make its reads at least as
 	// recent.
 	LogIndex uint64
@@ -5316,6 +5469,7 @@ func decodeFoundJobs(message *corvov1.SearchJobsResponse) (value FoundJobs) {
 	value.Cursor = message.GetCursor()
 	value.Duration = time.Duration(message.GetDurationMs()) * time.Millisecond
 	value.TotalAtLeast = message.GetTotalAtLeast()
+	value.Partial = message.GetPartial()
 	value.LogIndex = message.GetLogIndex()
 	return value
 }

@@ -16,6 +16,7 @@ import * as schedulePb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as schedulingPb from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import * as searchPb from "@corvo/gen/corvo/v1/search_pb.js";
 import * as statsPb from "@corvo/gen/corvo/v1/stats_pb.js";
+import * as storagePb from "@corvo/gen/corvo/v1/storage_pb.js";
 import * as webhookPb from "@corvo/gen/corvo/v1/webhook_pb.js";
 import * as workerPb from "@corvo/gen/corvo/v1/worker_pb.js";
 import * as convert from "./conversions.js";
@@ -24,7 +25,7 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { exactJson } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, QueueInfo, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, PauseQueueOptions, SetThrottleOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, QueueInfo, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, PauseQueueOptions, SetThrottleOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
 import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeQueueInfo, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
@@ -1706,5 +1707,57 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(schedulingPb.SchedulingService).getDemand(request, call));
     return decodeDemand(response);
+  }
+
+  /**
+   * Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you omit
+   * stay as they are. The change also applies to jobs that have already finished, so a shorter retention deletes
+   * jobs.
+   *
+   * @param name The name of the queue.
+   */
+  async setRetention(name: string, options: SetRetentionOptions = {}): Promise<void> {
+    checkOptions("setRetention", options, { ...changeOptionNames, completedMs: true, deadMs: true, cancelledMs: true, maxBytes: true });
+    const request = {
+      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+      completedMs: options.completedMs === undefined ? undefined : BigInt(convert.checkedInteger("completedMs", options.completedMs, 0, 3162240000000)),
+      deadMs: options.deadMs === undefined ? undefined : BigInt(convert.checkedInteger("deadMs", options.deadMs, 0, 3162240000000)),
+      cancelledMs: options.cancelledMs === undefined ? undefined : BigInt(convert.checkedInteger("cancelledMs", options.cancelledMs, 0, 3162240000000)),
+      maxBytes: options.maxBytes === undefined ? undefined : BigInt(convert.checkedInteger("maxBytes", options.maxBytes, 0, 9007199254740991)),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).setRetention({ ...request, requestId }, call));
+  }
+
+  /**
+   * Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
+   * older than those defaults are deleted.
+   *
+   * @param name The name of the queue.
+   */
+  async removeRetention(name: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("removeRetention", options, { ...changeOptionNames });
+    const request = {
+      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).removeRetention({ ...request, requestId }, call));
+  }
+
+  /**
+   * Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search
+   * for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and
+   * disk space.
+   *
+   * @param name The name of the queue.
+   *
+   * @param enabled Whether to index the words in the queue's payloads. Existing jobs are indexed in the
+   * background.
+   */
+  async setTextIndex(name: string, enabled: boolean, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("setTextIndex", options, { ...changeOptionNames });
+    const request = {
+      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+      enabled: convert.checkedType("enabled", enabled, "boolean"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).setTextIndex({ ...request, requestId }, call));
   }
 }

@@ -24,7 +24,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, QueueInfo, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, QueueInfo, Retention, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -572,6 +572,7 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
     commitP99Us: Number(message.commitP99Us),
     backupAt: message.backupAt === undefined ? undefined : timestampDate(message.backupAt),
     engineLevel: message.engineLevel,
+    diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
   };
 }
 
@@ -642,6 +643,18 @@ export function decodeShardStatus(message: clusterPb.ShardStatus): ShardStatus {
     leaderId: message.leaderId,
     eventsPerSecond: message.eventsPerSecond,
     namespaces: message.namespaces.map((item) => item),
+  };
+}
+
+export function decodeDiskUsage(message: clusterPb.DiskUsage): DiskUsage {
+  return {
+    unfinishedBytes: Number(message.unfinishedBytes),
+    finishedBytes: Number(message.finishedBytes),
+    reclaimableBytes: Number(message.reclaimableBytes),
+    logBytes: Number(message.logBytes),
+    snapshotBytes: Number(message.snapshotBytes),
+    searchIndexBytes: Number(message.searchIndexBytes),
+    reservedBytes: Number(message.reservedBytes),
   };
 }
 
@@ -775,6 +788,19 @@ export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
     why: message.why === undefined ? undefined : decodeWaitReason(message.why),
     maxGroupDepth: message.maxGroupDepth,
     ageingMs: Number(message.ageingMs),
+    retention: message.retention === undefined ? undefined : decodeRetention(message.retention),
+    textIndex: message.textIndex,
+    unfinishedBytes: Number(message.unfinishedBytes),
+    finishedBytes: Number(message.finishedBytes),
+  };
+}
+
+export function decodeRetention(message: queuePb.Retention): Retention {
+  return {
+    completedMs: message.completedMs === undefined ? undefined : Number(message.completedMs),
+    deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
+    cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
+    maxBytes: Number(message.maxBytes),
   };
 }
 
@@ -1078,6 +1104,7 @@ export function decodeFoundJobs(message: searchPb.SearchJobsResponse): FoundJobs
     cursor: message.cursor,
     durationMs: Number(message.durationMs),
     totalAtLeast: message.totalAtLeast,
+    partial: message.partial,
     logIndex: Number(message.logIndex),
   };
 }

@@ -1066,7 +1066,7 @@ export interface ClusterStatus {
   snapshot: SnapshotInfo;
   /** The nodes in the cluster. */
   nodes: NodeInfo[];
-  /** The number of unfinished jobs, all of which are held in memory. */
+  /** The number of unfinished jobs. */
   liveJobs: number;
   /** The memory used by jobs and other stored data, in bytes. */
   stateBytes: number;
@@ -1097,6 +1097,11 @@ export interface ClusterStatus {
    * lowest level of any shard.
    */
   engineLevel: number;
+  /**
+   * What uses the space in this node's data directory, for all shards together. It is returned only if you have
+   * access to all queues in the `default` namespace.
+   */
+  diskUsage: DiskUsage | undefined;
 }
 
 /** Details of the snapshots on a node's disk. */
@@ -1218,7 +1223,7 @@ export interface ShardStatus {
   applyPendingNow: number;
   /** The number of commands that this node has applied since it started. */
   appliedTotal: number;
-  /** The number of unfinished jobs, all of which are held in memory. */
+  /** The number of unfinished jobs. */
   liveJobs: number;
   /** The memory used by jobs and other stored data, in bytes. */
   stateBytes: number;
@@ -1231,6 +1236,24 @@ export interface ShardStatus {
    * namespaces.
    */
   namespaces: string[];
+}
+
+/** What uses the space in a node's data directory. All sizes are in bytes. */
+export interface DiskUsage {
+  /** The large payloads, checkpoints and results of unfinished jobs. */
+  unfinishedBytes: number;
+  /** Finished jobs whose retention has not expired. */
+  finishedBytes: number;
+  /** Deleted and expired jobs whose space has not been reclaimed yet. */
+  reclaimableBytes: number;
+  /** The Raft log. */
+  logBytes: number;
+  /** The snapshots. */
+  snapshotBytes: number;
+  /** The search index. */
+  searchIndexBytes: number;
+  /** Space that is set aside, so that jobs can still finish when the disk is full. */
+  reservedBytes: number;
 }
 
 /** A worker process that is known to the server. */
@@ -1486,6 +1509,26 @@ export interface QueueInfo {
   maxGroupDepth: number;
   /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
   ageingMs: number;
+  /** The queue's own retention settings. It is not set if the server's defaults apply. */
+  retention: Retention | undefined;
+  /** True if the words in the queue's payloads are indexed for search. */
+  textIndex: boolean;
+  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
+  unfinishedBytes: number;
+  /** The disk space that finished jobs use on each node, in bytes. */
+  finishedBytes: number;
+}
+
+/** How long finished jobs are kept. The server's default applies to each duration that is not set. */
+export interface Retention {
+  /** How long completed jobs are kept, in milliseconds. */
+  completedMs: number | undefined;
+  /** How long dead jobs are kept, in milliseconds. */
+  deadMs: number | undefined;
+  /** How long cancelled jobs are kept, in milliseconds. */
+  cancelledMs: number | undefined;
+  /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
+  maxBytes: number;
 }
 
 /** The activity during one minute. */
@@ -2058,6 +2101,11 @@ export interface FoundJobs {
   durationMs: number;
   /** True if the server stopped counting early, so that more than `total` jobs may match. */
   totalAtLeast: boolean;
+  /**
+   * True if the search stopped before the page was full, which happens only with `allow_partial`. Pass `cursor`
+   * to continue, even if this page has no jobs.
+   */
+  partial: boolean;
   /** The log index that these results include. Pass it to another client to make its reads at least as recent. */
   logIndex: number;
 }
@@ -2180,6 +2228,30 @@ export interface ListGroupsOptions extends CallOptions {
 export interface DemandOptions extends CallOptions {
   /** The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000. */
   max?: number;
+}
+
+/** The options of `client.setRetention`. */
+export interface SetRetentionOptions extends ChangeOptions {
+  /**
+   * How long completed jobs are kept, in milliseconds. With 0, they are deleted within about a second. The
+   * longest allowed duration is 36,600 days.
+   */
+  completedMs?: number;
+  /**
+   * How long dead jobs are kept, in milliseconds. With 0, they are deleted within about a second. The longest
+   * allowed duration is 36,600 days.
+   */
+  deadMs?: number;
+  /**
+   * How long cancelled jobs are kept, in milliseconds. With 0, they are deleted within about a second. The
+   * longest allowed duration is 36,600 days.
+   */
+  cancelledMs?: number;
+  /**
+   * The most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest finished jobs are
+   * deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+   */
+  maxBytes?: number;
 }
 
 /** The options of `client.agents.addPolicy`. */

@@ -120,7 +120,7 @@ type GetClusterStatusResponse struct {
 	Snapshot *SnapshotInfo `protobuf:"bytes,19,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	// The nodes in the cluster.
 	Nodes []*ClusterNode `protobuf:"bytes,20,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// The number of unfinished jobs, all of which are held in memory.
+	// The number of unfinished jobs.
 	LiveJobs int64 `protobuf:"varint,21,opt,name=live_jobs,json=liveJobs,proto3" json:"live_jobs,omitempty"`
 	// The memory used by jobs and other stored data, in bytes.
 	StateBytes int64 `protobuf:"varint,22,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
@@ -145,6 +145,9 @@ type GetClusterStatusResponse struct {
 	// minutes after every node supports a higher level, and it never falls. With several shards, this is the lowest level
 	// of any shard.
 	EngineLevel uint32 `protobuf:"varint,30,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
+	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
+	// to all queues in the `default` namespace.
+	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -391,6 +394,13 @@ func (x *GetClusterStatusResponse) GetEngineLevel() uint32 {
 	return 0
 }
 
+func (x *GetClusterStatusResponse) GetDiskUsage() *DiskUsage {
+	if x != nil {
+		return x.DiskUsage
+	}
+	return nil
+}
+
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
@@ -415,7 +425,7 @@ type ShardStatus struct {
 	ApplyPendingNow int32 `protobuf:"varint,6,opt,name=apply_pending_now,json=applyPendingNow,proto3" json:"apply_pending_now,omitempty"`
 	// The number of commands that this node has applied since it started.
 	AppliedTotal int64 `protobuf:"varint,7,opt,name=applied_total,json=appliedTotal,proto3" json:"applied_total,omitempty"`
-	// The number of unfinished jobs, all of which are held in memory.
+	// The number of unfinished jobs.
 	LiveJobs int64 `protobuf:"varint,8,opt,name=live_jobs,json=liveJobs,proto3" json:"live_jobs,omitempty"`
 	// The memory used by jobs and other stored data, in bytes.
 	StateBytes int64 `protobuf:"varint,9,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
@@ -607,6 +617,106 @@ func (x *LeaderChange) GetGapMs() int64 {
 	return 0
 }
 
+// What uses the space in a node's data directory. All sizes are in bytes.
+type DiskUsage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The large payloads, checkpoints and results of unfinished jobs.
+	UnfinishedBytes int64 `protobuf:"varint,1,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
+	// Finished jobs whose retention has not expired.
+	FinishedBytes int64 `protobuf:"varint,2,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	// Deleted and expired jobs whose space has not been reclaimed yet.
+	ReclaimableBytes int64 `protobuf:"varint,3,opt,name=reclaimable_bytes,json=reclaimableBytes,proto3" json:"reclaimable_bytes,omitempty"`
+	// The Raft log.
+	LogBytes int64 `protobuf:"varint,4,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
+	// The snapshots.
+	SnapshotBytes int64 `protobuf:"varint,5,opt,name=snapshot_bytes,json=snapshotBytes,proto3" json:"snapshot_bytes,omitempty"`
+	// The search index.
+	SearchIndexBytes int64 `protobuf:"varint,6,opt,name=search_index_bytes,json=searchIndexBytes,proto3" json:"search_index_bytes,omitempty"`
+	// Space that is set aside, so that jobs can still finish when the disk is full.
+	ReservedBytes int64 `protobuf:"varint,7,opt,name=reserved_bytes,json=reservedBytes,proto3" json:"reserved_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiskUsage) Reset() {
+	*x = DiskUsage{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiskUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiskUsage) ProtoMessage() {}
+
+func (x *DiskUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiskUsage.ProtoReflect.Descriptor instead.
+func (*DiskUsage) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DiskUsage) GetUnfinishedBytes() int64 {
+	if x != nil {
+		return x.UnfinishedBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetFinishedBytes() int64 {
+	if x != nil {
+		return x.FinishedBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetReclaimableBytes() int64 {
+	if x != nil {
+		return x.ReclaimableBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetLogBytes() int64 {
+	if x != nil {
+		return x.LogBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetSnapshotBytes() int64 {
+	if x != nil {
+		return x.SnapshotBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetSearchIndexBytes() int64 {
+	if x != nil {
+		return x.SearchIndexBytes
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetReservedBytes() int64 {
+	if x != nil {
+		return x.ReservedBytes
+	}
+	return 0
+}
+
 // Details of the snapshots on a node's disk.
 type SnapshotInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -624,7 +734,7 @@ type SnapshotInfo struct {
 
 func (x *SnapshotInfo) Reset() {
 	*x = SnapshotInfo{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +746,7 @@ func (x *SnapshotInfo) String() string {
 func (*SnapshotInfo) ProtoMessage() {}
 
 func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +759,7 @@ func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotInfo.ProtoReflect.Descriptor instead.
 func (*SnapshotInfo) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SnapshotInfo) GetCount() int32 {
@@ -704,7 +814,7 @@ type SqliteMirror struct {
 
 func (x *SqliteMirror) Reset() {
 	*x = SqliteMirror{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -716,7 +826,7 @@ func (x *SqliteMirror) String() string {
 func (*SqliteMirror) ProtoMessage() {}
 
 func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -729,7 +839,7 @@ func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqliteMirror.ProtoReflect.Descriptor instead.
 func (*SqliteMirror) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SqliteMirror) GetState() string {
@@ -835,7 +945,7 @@ type ClusterNode struct {
 
 func (x *ClusterNode) Reset() {
 	*x = ClusterNode{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +957,7 @@ func (x *ClusterNode) String() string {
 func (*ClusterNode) ProtoMessage() {}
 
 func (x *ClusterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +970,7 @@ func (x *ClusterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNode.ProtoReflect.Descriptor instead.
 func (*ClusterNode) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ClusterNode) GetId() string {
@@ -1031,7 +1141,7 @@ type JoinClusterRequest struct {
 
 func (x *JoinClusterRequest) Reset() {
 	*x = JoinClusterRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1153,7 @@ func (x *JoinClusterRequest) String() string {
 func (*JoinClusterRequest) ProtoMessage() {}
 
 func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1166,7 @@ func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterRequest.ProtoReflect.Descriptor instead.
 func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinClusterRequest) GetNodeId() string {
@@ -1148,7 +1258,7 @@ type JoinClusterResponse struct {
 
 func (x *JoinClusterResponse) Reset() {
 	*x = JoinClusterResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1270,7 @@ func (x *JoinClusterResponse) String() string {
 func (*JoinClusterResponse) ProtoMessage() {}
 
 func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1283,7 @@ func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterResponse.ProtoReflect.Descriptor instead.
 func (*JoinClusterResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinClusterResponse) GetStatus() string {
@@ -1243,7 +1353,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1255,7 +1365,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1268,7 +1378,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveNodeRequest) GetName() string {
@@ -1291,7 +1401,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1413,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1426,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveNodeResponse) GetStatus() string {
@@ -1345,7 +1455,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1467,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1480,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -1393,7 +1503,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1515,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1528,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipResponse) GetStatus() string {
@@ -1447,7 +1557,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1569,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1582,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -1495,7 +1605,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1617,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1630,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1574,7 +1684,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +1696,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +1709,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Worker) GetId() string {
@@ -1711,7 +1821,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1833,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1846,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -1771,7 +1881,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1893,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1906,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -1824,7 +1934,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1946,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1959,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -1884,7 +1994,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +2006,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +2019,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -1937,7 +2047,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2059,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2072,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -1997,7 +2107,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2119,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2132,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -2038,8 +2148,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf5\n" +
-	"\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa9\v\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2076,7 +2185,9 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\fleader_since\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\vleaderSince\x12,\n" +
 	"\rcommit_p99_us\x18\x1c \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vcommitP99Us\x127\n" +
 	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12!\n" +
-	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x12$\n" +
+	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x122\n" +
+	"\n" +
+	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
@@ -2099,7 +2210,15 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tleader_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12!\n" +
 	"\x06gap_ms\x18\x03 \x01(\x03B\n" +
-	"\x8a\xb5\x18\x06\x18\x012\x02msR\x05gapMs\"\x91\x01\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\x05gapMs\"\xdb\x02\n" +
+	"\tDiskUsage\x121\n" +
+	"\x10unfinished_bytes\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x0funfinishedBytes\x12-\n" +
+	"\x0efinished_bytes\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\rfinishedBytes\x123\n" +
+	"\x11reclaimable_bytes\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x10reclaimableBytes\x12#\n" +
+	"\tlog_bytes\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\blogBytes\x12-\n" +
+	"\x0esnapshot_bytes\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\rsnapshotBytes\x124\n" +
+	"\x12search_index_bytes\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x10searchIndexBytes\x12-\n" +
+	"\x0ereserved_bytes\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\rreservedBytes\"\x91\x01\n" +
 	"\fSnapshotInfo\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12!\n" +
 	"\flatest_index\x18\x02 \x01(\x04R\vlatestIndex\x12\x1f\n" +
@@ -2251,65 +2370,67 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
 	(*ShardStatus)(nil),                // 2: corvo.v1.ShardStatus
 	(*LeaderChange)(nil),               // 3: corvo.v1.LeaderChange
-	(*SnapshotInfo)(nil),               // 4: corvo.v1.SnapshotInfo
-	(*SqliteMirror)(nil),               // 5: corvo.v1.SqliteMirror
-	(*ClusterNode)(nil),                // 6: corvo.v1.ClusterNode
-	(*JoinClusterRequest)(nil),         // 7: corvo.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),        // 8: corvo.v1.JoinClusterResponse
-	(*RemoveNodeRequest)(nil),          // 9: corvo.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 10: corvo.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 11: corvo.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 12: corvo.v1.TransferLeadershipResponse
-	(*ListWorkersRequest)(nil),         // 13: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 14: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 15: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 16: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 17: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 18: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 19: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 20: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 21: corvo.v1.ResumeWorkerResponse
-	(*timestamppb.Timestamp)(nil),      // 22: google.protobuf.Timestamp
+	(*DiskUsage)(nil),                  // 4: corvo.v1.DiskUsage
+	(*SnapshotInfo)(nil),               // 5: corvo.v1.SnapshotInfo
+	(*SqliteMirror)(nil),               // 6: corvo.v1.SqliteMirror
+	(*ClusterNode)(nil),                // 7: corvo.v1.ClusterNode
+	(*JoinClusterRequest)(nil),         // 8: corvo.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),        // 9: corvo.v1.JoinClusterResponse
+	(*RemoveNodeRequest)(nil),          // 10: corvo.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 11: corvo.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 12: corvo.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 13: corvo.v1.TransferLeadershipResponse
+	(*ListWorkersRequest)(nil),         // 14: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 15: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 16: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 17: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 18: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 19: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 20: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 21: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 22: corvo.v1.ResumeWorkerResponse
+	(*timestamppb.Timestamp)(nil),      // 23: google.protobuf.Timestamp
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
-	4,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
-	6,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
-	5,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
+	5,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
+	7,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
+	6,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
 	3,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
 	2,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
-	22, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
-	22, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
-	22, // 7: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	22, // 8: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	22, // 9: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	15, // 10: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 11: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	7,  // 12: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	9,  // 13: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	11, // 14: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	13, // 15: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	16, // 16: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	18, // 17: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	20, // 18: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 19: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	8,  // 20: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	10, // 21: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	12, // 22: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	14, // 23: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	17, // 24: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	19, // 25: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	21, // 26: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	19, // [19:27] is the sub-list for method output_type
-	11, // [11:19] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	23, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	23, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	4,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
+	23, // 8: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	23, // 9: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	23, // 10: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	16, // 11: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 12: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	8,  // 13: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	10, // 14: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	12, // 15: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	14, // 16: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	17, // 17: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	19, // 18: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	21, // 19: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 20: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	9,  // 21: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	11, // 22: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	13, // 23: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	15, // 24: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	18, // 25: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	20, // 26: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	22, // 27: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	20, // [20:28] is the sub-list for method output_type
+	12, // [12:20] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -2323,7 +2444,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

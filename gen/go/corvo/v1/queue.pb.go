@@ -83,7 +83,15 @@ type Queue struct {
 	MaxGroupDepth int32 `protobuf:"varint,156,opt,name=max_group_depth,json=maxGroupDepth,proto3" json:"max_group_depth,omitempty"`
 	// The waiting time in milliseconds that makes up for one level of priority. It is 0, or omitted in REST, if ageing is
 	// off.
-	AgeingMs      int64 `protobuf:"varint,157,opt,name=ageing_ms,json=ageingMs,proto3" json:"ageing_ms,omitempty"`
+	AgeingMs int64 `protobuf:"varint,157,opt,name=ageing_ms,json=ageingMs,proto3" json:"ageing_ms,omitempty"`
+	// The queue's own retention settings. It is not set if the server's defaults apply.
+	Retention *Retention `protobuf:"bytes,158,opt,name=retention,proto3" json:"retention,omitempty"`
+	// True if the words in the queue's payloads are indexed for search.
+	TextIndex bool `protobuf:"varint,159,opt,name=text_index,json=textIndex,proto3" json:"text_index,omitempty"`
+	// The disk space that the large values of unfinished jobs use on each node, in bytes.
+	UnfinishedBytes int64 `protobuf:"varint,160,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
+	// The disk space that finished jobs use on each node, in bytes.
+	FinishedBytes int64 `protobuf:"varint,161,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -293,6 +301,107 @@ func (x *Queue) GetAgeingMs() int64 {
 	return 0
 }
 
+func (x *Queue) GetRetention() *Retention {
+	if x != nil {
+		return x.Retention
+	}
+	return nil
+}
+
+func (x *Queue) GetTextIndex() bool {
+	if x != nil {
+		return x.TextIndex
+	}
+	return false
+}
+
+func (x *Queue) GetUnfinishedBytes() int64 {
+	if x != nil {
+		return x.UnfinishedBytes
+	}
+	return 0
+}
+
+func (x *Queue) GetFinishedBytes() int64 {
+	if x != nil {
+		return x.FinishedBytes
+	}
+	return 0
+}
+
+// How long finished jobs are kept. The server's default applies to each duration that is not set.
+type Retention struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long completed jobs are kept, in milliseconds.
+	CompletedMs *int64 `protobuf:"varint,1,opt,name=completed_ms,json=completedMs,proto3,oneof" json:"completed_ms,omitempty"`
+	// How long dead jobs are kept, in milliseconds.
+	DeadMs *int64 `protobuf:"varint,2,opt,name=dead_ms,json=deadMs,proto3,oneof" json:"dead_ms,omitempty"`
+	// How long cancelled jobs are kept, in milliseconds.
+	CancelledMs *int64 `protobuf:"varint,3,opt,name=cancelled_ms,json=cancelledMs,proto3,oneof" json:"cancelled_ms,omitempty"`
+	// The most disk space that finished jobs may use, in bytes. It is 0, or omitted in REST, if there is no limit.
+	MaxBytes      int64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Retention) Reset() {
+	*x = Retention{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Retention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Retention) ProtoMessage() {}
+
+func (x *Retention) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Retention.ProtoReflect.Descriptor instead.
+func (*Retention) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Retention) GetCompletedMs() int64 {
+	if x != nil && x.CompletedMs != nil {
+		return *x.CompletedMs
+	}
+	return 0
+}
+
+func (x *Retention) GetDeadMs() int64 {
+	if x != nil && x.DeadMs != nil {
+		return *x.DeadMs
+	}
+	return 0
+}
+
+func (x *Retention) GetCancelledMs() int64 {
+	if x != nil && x.CancelledMs != nil {
+		return *x.CancelledMs
+	}
+	return 0
+}
+
+func (x *Retention) GetMaxBytes() int64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
 // The parameters of `ListQueues`.
 type ListQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -307,7 +416,7 @@ type ListQueuesRequest struct {
 
 func (x *ListQueuesRequest) Reset() {
 	*x = ListQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -319,7 +428,7 @@ func (x *ListQueuesRequest) String() string {
 func (*ListQueuesRequest) ProtoMessage() {}
 
 func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -332,7 +441,7 @@ func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ListQueuesRequest) GetTrend() bool {
@@ -362,7 +471,7 @@ type ListQueuesResponse struct {
 
 func (x *ListQueuesResponse) Reset() {
 	*x = ListQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -374,7 +483,7 @@ func (x *ListQueuesResponse) String() string {
 func (*ListQueuesResponse) ProtoMessage() {}
 
 func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -387,7 +496,7 @@ func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListQueuesResponse) GetQueues() []*Queue {
@@ -420,7 +529,7 @@ type GetQueueRequest struct {
 
 func (x *GetQueueRequest) Reset() {
 	*x = GetQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -432,7 +541,7 @@ func (x *GetQueueRequest) String() string {
 func (*GetQueueRequest) ProtoMessage() {}
 
 func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -445,7 +554,7 @@ func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueRequest.ProtoReflect.Descriptor instead.
 func (*GetQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetQueueRequest) GetName() string {
@@ -482,7 +591,7 @@ type GetQueueResponse struct {
 
 func (x *GetQueueResponse) Reset() {
 	*x = GetQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -494,7 +603,7 @@ func (x *GetQueueResponse) String() string {
 func (*GetQueueResponse) ProtoMessage() {}
 
 func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -507,7 +616,7 @@ func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueResponse.ProtoReflect.Descriptor instead.
 func (*GetQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetQueueResponse) GetQueue() *Queue {
@@ -544,7 +653,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -556,7 +665,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -569,7 +678,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PauseQueueRequest) GetName() string {
@@ -611,7 +720,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +732,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +745,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PauseQueueResponse) GetStatus() string {
@@ -663,7 +772,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -675,7 +784,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -688,7 +797,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ResumeQueueRequest) GetName() string {
@@ -723,7 +832,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +844,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +857,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ResumeQueueResponse) GetStatus() string {
@@ -775,7 +884,7 @@ type DrainQueueRequest struct {
 
 func (x *DrainQueueRequest) Reset() {
 	*x = DrainQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +896,7 @@ func (x *DrainQueueRequest) String() string {
 func (*DrainQueueRequest) ProtoMessage() {}
 
 func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +909,7 @@ func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueRequest.ProtoReflect.Descriptor instead.
 func (*DrainQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DrainQueueRequest) GetName() string {
@@ -835,7 +944,7 @@ type DrainQueueResponse struct {
 
 func (x *DrainQueueResponse) Reset() {
 	*x = DrainQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +956,7 @@ func (x *DrainQueueResponse) String() string {
 func (*DrainQueueResponse) ProtoMessage() {}
 
 func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +969,7 @@ func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueResponse.ProtoReflect.Descriptor instead.
 func (*DrainQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DrainQueueResponse) GetStatus() string {
@@ -887,7 +996,7 @@ type ClearQueueRequest struct {
 
 func (x *ClearQueueRequest) Reset() {
 	*x = ClearQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +1008,7 @@ func (x *ClearQueueRequest) String() string {
 func (*ClearQueueRequest) ProtoMessage() {}
 
 func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +1021,7 @@ func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueRequest.ProtoReflect.Descriptor instead.
 func (*ClearQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ClearQueueRequest) GetName() string {
@@ -947,7 +1056,7 @@ type ClearQueueResponse struct {
 
 func (x *ClearQueueResponse) Reset() {
 	*x = ClearQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1068,7 @@ func (x *ClearQueueResponse) String() string {
 func (*ClearQueueResponse) ProtoMessage() {}
 
 func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1081,7 @@ func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueResponse.ProtoReflect.Descriptor instead.
 func (*ClearQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClearQueueResponse) GetStatus() string {
@@ -999,7 +1108,7 @@ type DestroyQueueRequest struct {
 
 func (x *DestroyQueueRequest) Reset() {
 	*x = DestroyQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +1120,7 @@ func (x *DestroyQueueRequest) String() string {
 func (*DestroyQueueRequest) ProtoMessage() {}
 
 func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +1133,7 @@ func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueRequest.ProtoReflect.Descriptor instead.
 func (*DestroyQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DestroyQueueRequest) GetName() string {
@@ -1059,7 +1168,7 @@ type DestroyQueueResponse struct {
 
 func (x *DestroyQueueResponse) Reset() {
 	*x = DestroyQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1180,7 @@ func (x *DestroyQueueResponse) String() string {
 func (*DestroyQueueResponse) ProtoMessage() {}
 
 func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1193,7 @@ func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueResponse.ProtoReflect.Descriptor instead.
 func (*DestroyQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DestroyQueueResponse) GetStatus() string {
@@ -1113,7 +1222,7 @@ type SetConcurrencyRequest struct {
 
 func (x *SetConcurrencyRequest) Reset() {
 	*x = SetConcurrencyRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1234,7 @@ func (x *SetConcurrencyRequest) String() string {
 func (*SetConcurrencyRequest) ProtoMessage() {}
 
 func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1247,7 @@ func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyRequest.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetConcurrencyRequest) GetName() string {
@@ -1180,7 +1289,7 @@ type SetConcurrencyResponse struct {
 
 func (x *SetConcurrencyResponse) Reset() {
 	*x = SetConcurrencyResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1301,7 @@ func (x *SetConcurrencyResponse) String() string {
 func (*SetConcurrencyResponse) ProtoMessage() {}
 
 func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1314,7 @@ func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyResponse.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetConcurrencyResponse) GetStatus() string {
@@ -1234,7 +1343,7 @@ type SetDepthLimitRequest struct {
 
 func (x *SetDepthLimitRequest) Reset() {
 	*x = SetDepthLimitRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1246,7 +1355,7 @@ func (x *SetDepthLimitRequest) String() string {
 func (*SetDepthLimitRequest) ProtoMessage() {}
 
 func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1259,7 +1368,7 @@ func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetDepthLimitRequest) GetName() string {
@@ -1301,7 +1410,7 @@ type SetDepthLimitResponse struct {
 
 func (x *SetDepthLimitResponse) Reset() {
 	*x = SetDepthLimitResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1313,7 +1422,7 @@ func (x *SetDepthLimitResponse) String() string {
 func (*SetDepthLimitResponse) ProtoMessage() {}
 
 func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1326,7 +1435,7 @@ func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetDepthLimitResponse) GetStatus() string {
@@ -1357,7 +1466,7 @@ type SetThrottleRequest struct {
 
 func (x *SetThrottleRequest) Reset() {
 	*x = SetThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1478,7 @@ func (x *SetThrottleRequest) String() string {
 func (*SetThrottleRequest) ProtoMessage() {}
 
 func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1491,7 @@ func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleRequest.ProtoReflect.Descriptor instead.
 func (*SetThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetThrottleRequest) GetName() string {
@@ -1431,7 +1540,7 @@ type SetThrottleResponse struct {
 
 func (x *SetThrottleResponse) Reset() {
 	*x = SetThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1552,7 @@ func (x *SetThrottleResponse) String() string {
 func (*SetThrottleResponse) ProtoMessage() {}
 
 func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1565,7 @@ func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleResponse.ProtoReflect.Descriptor instead.
 func (*SetThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetThrottleResponse) GetStatus() string {
@@ -1483,7 +1592,7 @@ type RemoveThrottleRequest struct {
 
 func (x *RemoveThrottleRequest) Reset() {
 	*x = RemoveThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1604,7 @@ func (x *RemoveThrottleRequest) String() string {
 func (*RemoveThrottleRequest) ProtoMessage() {}
 
 func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1617,7 @@ func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleRequest.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveThrottleRequest) GetName() string {
@@ -1543,7 +1652,7 @@ type RemoveThrottleResponse struct {
 
 func (x *RemoveThrottleResponse) Reset() {
 	*x = RemoveThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1664,7 @@ func (x *RemoveThrottleResponse) String() string {
 func (*RemoveThrottleResponse) ProtoMessage() {}
 
 func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1677,7 @@ func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleResponse.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemoveThrottleResponse) GetStatus() string {
@@ -1582,7 +1691,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb5\a\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdd\b\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -1611,7 +1720,21 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x03why\x18\x9a\x01 \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12\x15\n" +
 	"\x05trend\x18\x9b\x01 \x03(\x03R\x05trend\x12'\n" +
 	"\x0fmax_group_depth\x18\x9c\x01 \x01(\x05R\rmaxGroupDepth\x12&\n" +
-	"\tageing_ms\x18\x9d\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\bageingMs\"G\n" +
+	"\tageing_ms\x18\x9d\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\bageingMs\x122\n" +
+	"\tretention\x18\x9e\x01 \x01(\v2\x13.corvo.v1.RetentionR\tretention\x12\x1e\n" +
+	"\n" +
+	"text_index\x18\x9f\x01 \x01(\bR\ttextIndex\x12*\n" +
+	"\x10unfinished_bytes\x18\xa0\x01 \x01(\x03R\x0funfinishedBytes\x12&\n" +
+	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\"\xe2\x01\n" +
+	"\tRetention\x120\n" +
+	"\fcompleted_ms\x18\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msH\x00R\vcompletedMs\x88\x01\x01\x12&\n" +
+	"\adead_ms\x18\x02 \x01(\x03B\b\x8a\xb5\x18\x042\x02msH\x01R\x06deadMs\x88\x01\x01\x120\n" +
+	"\fcancelled_ms\x18\x03 \x01(\x03B\b\x8a\xb5\x18\x042\x02msH\x02R\vcancelledMs\x88\x01\x01\x12\x1b\n" +
+	"\tmax_bytes\x18\x04 \x01(\x03R\bmaxBytesB\x0f\n" +
+	"\r_completed_msB\n" +
+	"\n" +
+	"\b_dead_msB\x0f\n" +
+	"\r_cancelled_ms\"G\n" +
 	"\x11ListQueuesRequest\x12\x14\n" +
 	"\x05trend\x18d \x01(\bR\x05trend\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"k\n" +
@@ -1733,67 +1856,69 @@ func file_corvo_v1_queue_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_queue_proto_rawDescData
 }
 
-var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_corvo_v1_queue_proto_goTypes = []any{
 	(*Queue)(nil),                  // 0: corvo.v1.Queue
-	(*ListQueuesRequest)(nil),      // 1: corvo.v1.ListQueuesRequest
-	(*ListQueuesResponse)(nil),     // 2: corvo.v1.ListQueuesResponse
-	(*GetQueueRequest)(nil),        // 3: corvo.v1.GetQueueRequest
-	(*GetQueueResponse)(nil),       // 4: corvo.v1.GetQueueResponse
-	(*PauseQueueRequest)(nil),      // 5: corvo.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),     // 6: corvo.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),     // 7: corvo.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),    // 8: corvo.v1.ResumeQueueResponse
-	(*DrainQueueRequest)(nil),      // 9: corvo.v1.DrainQueueRequest
-	(*DrainQueueResponse)(nil),     // 10: corvo.v1.DrainQueueResponse
-	(*ClearQueueRequest)(nil),      // 11: corvo.v1.ClearQueueRequest
-	(*ClearQueueResponse)(nil),     // 12: corvo.v1.ClearQueueResponse
-	(*DestroyQueueRequest)(nil),    // 13: corvo.v1.DestroyQueueRequest
-	(*DestroyQueueResponse)(nil),   // 14: corvo.v1.DestroyQueueResponse
-	(*SetConcurrencyRequest)(nil),  // 15: corvo.v1.SetConcurrencyRequest
-	(*SetConcurrencyResponse)(nil), // 16: corvo.v1.SetConcurrencyResponse
-	(*SetDepthLimitRequest)(nil),   // 17: corvo.v1.SetDepthLimitRequest
-	(*SetDepthLimitResponse)(nil),  // 18: corvo.v1.SetDepthLimitResponse
-	(*SetThrottleRequest)(nil),     // 19: corvo.v1.SetThrottleRequest
-	(*SetThrottleResponse)(nil),    // 20: corvo.v1.SetThrottleResponse
-	(*RemoveThrottleRequest)(nil),  // 21: corvo.v1.RemoveThrottleRequest
-	(*RemoveThrottleResponse)(nil), // 22: corvo.v1.RemoveThrottleResponse
-	(*timestamppb.Timestamp)(nil),  // 23: google.protobuf.Timestamp
-	(*ExplainReason)(nil),          // 24: corvo.v1.ExplainReason
+	(*Retention)(nil),              // 1: corvo.v1.Retention
+	(*ListQueuesRequest)(nil),      // 2: corvo.v1.ListQueuesRequest
+	(*ListQueuesResponse)(nil),     // 3: corvo.v1.ListQueuesResponse
+	(*GetQueueRequest)(nil),        // 4: corvo.v1.GetQueueRequest
+	(*GetQueueResponse)(nil),       // 5: corvo.v1.GetQueueResponse
+	(*PauseQueueRequest)(nil),      // 6: corvo.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),     // 7: corvo.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),     // 8: corvo.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),    // 9: corvo.v1.ResumeQueueResponse
+	(*DrainQueueRequest)(nil),      // 10: corvo.v1.DrainQueueRequest
+	(*DrainQueueResponse)(nil),     // 11: corvo.v1.DrainQueueResponse
+	(*ClearQueueRequest)(nil),      // 12: corvo.v1.ClearQueueRequest
+	(*ClearQueueResponse)(nil),     // 13: corvo.v1.ClearQueueResponse
+	(*DestroyQueueRequest)(nil),    // 14: corvo.v1.DestroyQueueRequest
+	(*DestroyQueueResponse)(nil),   // 15: corvo.v1.DestroyQueueResponse
+	(*SetConcurrencyRequest)(nil),  // 16: corvo.v1.SetConcurrencyRequest
+	(*SetConcurrencyResponse)(nil), // 17: corvo.v1.SetConcurrencyResponse
+	(*SetDepthLimitRequest)(nil),   // 18: corvo.v1.SetDepthLimitRequest
+	(*SetDepthLimitResponse)(nil),  // 19: corvo.v1.SetDepthLimitResponse
+	(*SetThrottleRequest)(nil),     // 20: corvo.v1.SetThrottleRequest
+	(*SetThrottleResponse)(nil),    // 21: corvo.v1.SetThrottleResponse
+	(*RemoveThrottleRequest)(nil),  // 22: corvo.v1.RemoveThrottleRequest
+	(*RemoveThrottleResponse)(nil), // 23: corvo.v1.RemoveThrottleResponse
+	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
+	(*ExplainReason)(nil),          // 25: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
-	23, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
-	23, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	24, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
-	0,  // 3: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
-	0,  // 4: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
-	1,  // 5: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
-	3,  // 6: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
-	5,  // 7: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
-	7,  // 8: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
-	9,  // 9: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
-	11, // 10: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
-	13, // 11: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
-	15, // 12: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
-	17, // 13: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
-	19, // 14: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
-	21, // 15: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	2,  // 16: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	4,  // 17: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
-	6,  // 18: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	8,  // 19: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	10, // 20: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	12, // 21: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	14, // 22: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	16, // 23: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	18, // 24: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	20, // 25: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	22, // 26: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	16, // [16:27] is the sub-list for method output_type
-	5,  // [5:16] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	24, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
+	24, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
+	25, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	1,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
+	0,  // 4: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
+	0,  // 5: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
+	2,  // 6: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
+	4,  // 7: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
+	6,  // 8: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
+	8,  // 9: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
+	10, // 10: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
+	12, // 11: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
+	14, // 12: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
+	16, // 13: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
+	18, // 14: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
+	20, // 15: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
+	22, // 16: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
+	3,  // 17: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	5,  // 18: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
+	7,  // 19: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	9,  // 20: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	11, // 21: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	13, // 22: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	15, // 23: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	17, // 24: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	19, // 25: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	21, // 26: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	23, // 27: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	17, // [17:28] is the sub-list for method output_type
+	6,  // [6:17] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_queue_proto_init() }
@@ -1802,13 +1927,14 @@ func file_corvo_v1_queue_proto_init() {
 		return
 	}
 	file_corvo_v1_explain_proto_init()
+	file_corvo_v1_queue_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_queue_proto_rawDesc), len(file_corvo_v1_queue_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

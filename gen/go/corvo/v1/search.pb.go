@@ -459,7 +459,11 @@ type SearchJobsRequest struct {
 	// earlier writes.
 	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	// Includes the reason why each job is not running, for the first 200 jobs on the page.
-	Why           bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
+	Why bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
+	// Lets a search that must read many payloads stop early, instead of failing with `DEADLINE`. The response then has
+	// `partial` set and a cursor that continues the search. Do not set it if you act on all matching jobs, unless you
+	// follow the cursors to the end.
+	AllowPartial  bool `protobuf:"varint,151,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -767,6 +771,13 @@ func (x *SearchJobsRequest) GetWhy() bool {
 	return false
 }
 
+func (x *SearchJobsRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // A page of search results.
 type SearchJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -783,6 +794,9 @@ type SearchJobsResponse struct {
 	DurationMs int64 `protobuf:"varint,5,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	// True if the server stopped counting early, so that more than `total` jobs may match.
 	TotalAtLeast bool `protobuf:"varint,100,opt,name=total_at_least,json=totalAtLeast,proto3" json:"total_at_least,omitempty"`
+	// True if the search stopped before the page was full, which happens only with `allow_partial`. Pass `cursor` to
+	// continue, even if this page has no jobs.
+	Partial bool `protobuf:"varint,101,opt,name=partial,proto3" json:"partial,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -857,6 +871,13 @@ func (x *SearchJobsResponse) GetDurationMs() int64 {
 func (x *SearchJobsResponse) GetTotalAtLeast() bool {
 	if x != nil {
 		return x.TotalAtLeast
+	}
+	return false
+}
+
+func (x *SearchJobsResponse) GetPartial() bool {
+	if x != nil {
+		return x.Partial
 	}
 	return false
 }
@@ -1773,7 +1794,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\xb3\x0e\n" +
+	"_limit_key\"\xd9\x0e\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1821,14 +1842,15 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x05limit\x184 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x185 \x01(\tR\x06cursor\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x12\x11\n" +
-	"\x03why\x18\x96\x01 \x01(\bR\x03why\x1a7\n" +
+	"\x03why\x18\x96\x01 \x01(\bR\x03why\x12$\n" +
+	"\rallow_partial\x18\x97\x01 \x01(\bR\fallowPartial\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\x90\x02\n" +
+	"_limit_key\"\xaa\x02\n" +
 	"\x12SearchJobsResponse\x120\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x16\n" +
@@ -1837,7 +1859,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\vduration_ms\x18\x05 \x01(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +
 	"durationMs\x12$\n" +
-	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x1c\n" +
+	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
+	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa0\t\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +

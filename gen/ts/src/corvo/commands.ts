@@ -12,6 +12,7 @@ import { StatsService } from "./v1/stats_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StorageService } from "./v1/storage_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
@@ -106,6 +107,9 @@ export enum Verb {
   SET_GROUP_WEIGHT = 105,
   SET_GROUP_DEPTH_LIMIT = 106,
   SET_AGEING = 107,
+  SET_RETENTION = 108,
+  REMOVE_RETENTION = 109,
+  SET_TEXT_INDEX = 110,
 }
 
 /** The methods that have the `command` option. */
@@ -175,6 +179,9 @@ export const commandTable = [
   { verb: Verb.SET_GROUP_WEIGHT, method: SchedulingService.method.setGroupWeight, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_GROUP_DEPTH_LIMIT, method: SchedulingService.method.setGroupDepthLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_AGEING, method: SchedulingService.method.setAgeing, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_RETENTION, method: StorageService.method.setRetention, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.REMOVE_RETENTION, method: StorageService.method.removeRetention, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_TEXT_INDEX, method: StorageService.method.setTextIndex, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_WEBHOOK, method: WebhookService.method.setWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_WEBHOOK, method: WebhookService.method.deleteWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REDELIVER_WEBHOOK, method: WebhookService.method.redeliverWebhook, addsJobs: false, mayNeedArchive: false },

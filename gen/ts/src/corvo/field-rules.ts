@@ -654,6 +654,25 @@ export const GetDemandRequestRules = /*@__PURE__*/ (() => ({
   max: { ...noRules, min: 0, max: 10000 },
 }))();
 
+export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  completedMs: { ...noRules, min: 0, max: 3162240000000 },
+  deadMs: { ...noRules, min: 0, max: 3162240000000 },
+  cancelledMs: { ...noRules, min: 0, max: 3162240000000 },
+  maxBytes: { ...noRules, min: 0 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const RemoveRetentionRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetTextIndexRequestRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255, names: 2 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
 export const CreateSubscriptionRequestRules = /*@__PURE__*/ (() => ({
   url: { ...noRules, required: true, maxLength: 2048, format: 4 },
   queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },

@@ -129,6 +129,9 @@ export interface Responses {
   setAgeing: SetAgeingResponse;
   listGroups: ListGroupsResponse;
   getDemand: GetDemandResponse;
+  setRetention: SetRetentionResponse;
+  removeRetention: RemoveRetentionResponse;
+  setTextIndex: SetTextIndexResponse;
   listSubscriptions: ListSubscriptionsResponse;
   createSubscription: CreateSubscriptionResponse;
   renewSubscription: RenewSubscriptionResponse;
@@ -480,6 +483,7 @@ export interface SearchJobsResponse {
   has_more: boolean;
   duration_ms: number;
   total_at_least?: boolean;
+  partial?: boolean;
   log_index?: number;
 }
 
@@ -681,6 +685,7 @@ export interface GetClusterStatusResponse {
   commit_p99_us?: number;
   backup_at?: string;
   engine_level?: number;
+  disk_usage?: DiskUsage;
 }
 
 export interface JoinClusterResponse {
@@ -812,6 +817,10 @@ export interface Queue {
   trend?: number[];
   max_group_depth?: number;
   ageing_ms?: number;
+  retention?: Retention;
+  text_index?: boolean;
+  unfinished_bytes?: number;
+  finished_bytes?: number;
 }
 
 export interface PauseQueueResponse {
@@ -1001,6 +1010,15 @@ export interface GetDemandResponse {
   active: number;
   runnable: number;
   demand: number;
+}
+
+export interface SetRetentionResponse {
+}
+
+export interface RemoveRetentionResponse {
+}
+
+export interface SetTextIndexResponse {
 }
 
 export interface ListSubscriptionsResponse {
@@ -1353,6 +1371,16 @@ export interface ShardStatus {
   namespaces: string[];
 }
 
+export interface DiskUsage {
+  unfinished_bytes: number;
+  finished_bytes: number;
+  reclaimable_bytes: number;
+  log_bytes: number;
+  snapshot_bytes: number;
+  search_index_bytes: number;
+  reserved_bytes: number;
+}
+
 export interface SubscribeEvent {
   seq: number;
   type: string;
@@ -1379,6 +1407,13 @@ export interface LimitOverride {
   rate?: number;
   period_ms?: number;
   burst?: number;
+}
+
+export interface Retention {
+  completed_ms?: number;
+  dead_ms?: number;
+  cancelled_ms?: number;
+  max_bytes?: number;
 }
 
 export interface StatsPoint {

@@ -19,6 +19,7 @@ import { LiveService } from "./v1/live_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StorageService } from "./v1/storage_pb.js";
 import { SubscriptionService } from "./v1/subscription_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
@@ -46,6 +47,7 @@ export const services: readonly DescService[] = [
   NamespaceService,
   ScheduleService,
   SchedulingService,
+  StorageService,
   SubscriptionService,
   WebhookService,
 ];

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -76,6 +76,7 @@ from .types_gen import (
     SearchIndexStatus,
     LeaderChange,
     ShardStatus,
+    DiskUsage,
     WorkerInfo,
     EventPage,
     Event,
@@ -85,6 +86,7 @@ from .types_gen import (
     LimitOverride,
     LimitKeys,
     QueueInfo,
+    Retention,
     ThroughputMinute,
     Stats,
     StatsPoint,
@@ -152,6 +154,7 @@ from .types_gen import (
     decode_search_index_status,
     decode_leader_change,
     decode_shard_status,
+    decode_disk_usage,
     decode_worker_info,
     decode_event_page,
     decode_event,
@@ -161,6 +164,7 @@ from .types_gen import (
     decode_limit_override,
     decode_limit_keys,
     decode_queue_info,
+    decode_retention,
     decode_throughput_minute,
     decode_stats,
     decode_stats_point,
@@ -1978,6 +1982,66 @@ class ClientBase(Calls):
         result: Demand = decode_demand(response)
         return result
 
+    async def set_retention(self, name: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+        """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
+        omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
+        deletes jobs.
+
+        Args:
+            name: The name of the queue.
+            completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
+                second. The longest allowed duration is 36,600 days.
+            dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
+                longest allowed duration is 36,600 days.
+            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted within about a
+                second. The longest allowed duration is 36,600 days.
+            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
+                oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
+                limit.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = storage_pb2.SetRetentionRequest(
+            name=convert.queue_name(name),
+            completed_ms=None if completed is None else convert.duration_in("completed", completed, 1000),
+            dead_ms=None if dead is None else convert.duration_in("dead", dead, 1000),
+            cancelled_ms=None if cancelled is None else convert.duration_in("cancelled", cancelled, 1000),
+            max_bytes=None if max_bytes is None else convert.whole("max_bytes", max_bytes, 0, 9007199254740991),
+        )
+        await self._change(request, storage_pb2.SetRetentionResponse, request_id)
+
+    async def remove_retention(self, name: str, *, request_id: str | None = None) -> None:
+        """Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
+        older than those defaults are deleted.
+
+        Args:
+            name: The name of the queue.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = storage_pb2.RemoveRetentionRequest(
+            name=convert.queue_name(name),
+        )
+        await self._change(request, storage_pb2.RemoveRetentionResponse, request_id)
+
+    async def set_text_index(self, name: str, enabled: bool, *, request_id: str | None = None) -> None:
+        """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
+        search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
+        time and disk space.
+
+        Args:
+            name: The name of the queue.
+            enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the
+                background.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = storage_pb2.SetTextIndexRequest(
+            name=convert.queue_name(name),
+            enabled=enabled,
+        )
+        await self._change(request, storage_pb2.SetTextIndexResponse, request_id)
+
     @cached_property
     def agents(self) -> Agents:
         """Reads the history of agent jobs, replays them, and manages approval policies."""
@@ -3273,6 +3337,52 @@ class SyncClientBase(SyncCalls):
                 1,000.
         """
         return run(self._calls.demand(queues, max=max))
+
+    def set_retention(self, name: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+        """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
+        omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
+        deletes jobs.
+
+        Args:
+            name: The name of the queue.
+            completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
+                second. The longest allowed duration is 36,600 days.
+            dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
+                longest allowed duration is 36,600 days.
+            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted within about a
+                second. The longest allowed duration is 36,600 days.
+            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
+                oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
+                limit.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.set_retention(name, completed=completed, dead=dead, cancelled=cancelled, max_bytes=max_bytes, request_id=request_id))
+
+    def remove_retention(self, name: str, *, request_id: str | None = None) -> None:
+        """Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
+        older than those defaults are deleted.
+
+        Args:
+            name: The name of the queue.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.remove_retention(name, request_id=request_id))
+
+    def set_text_index(self, name: str, enabled: bool, *, request_id: str | None = None) -> None:
+        """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
+        search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
+        time and disk space.
+
+        Args:
+            name: The name of the queue.
+            enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the
+                background.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.set_text_index(name, enabled, request_id=request_id))
 
     @cached_property
     def agents(self) -> SyncAgents:

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -75,6 +75,7 @@ __all__ = [
     "SearchIndexStatus",
     "LeaderChange",
     "ShardStatus",
+    "DiskUsage",
     "WorkerInfo",
     "EventPage",
     "Event",
@@ -84,6 +85,7 @@ __all__ = [
     "LimitOverride",
     "LimitKeys",
     "QueueInfo",
+    "Retention",
     "ThroughputMinute",
     "Stats",
     "StatsPoint",
@@ -1703,7 +1705,7 @@ class ClusterStatus:
             the same `applied_index`.
         snapshot: Details of this node's snapshots.
         nodes: The nodes in the cluster.
-        live_jobs: The number of unfinished jobs, all of which are held in memory.
+        live_jobs: The number of unfinished jobs.
         state_bytes: The memory used by jobs and other stored data, in bytes.
         search_index: The status of this node's search index.
         leader_changes: The last 20 leader changes that this node has seen since it started, newest first.
@@ -1720,6 +1722,8 @@ class ClusterStatus:
         engine_level: The version of the job-processing rules that the cluster currently uses. During an
             upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls.
             With several shards, this is the lowest level of any shard.
+        disk_usage: What uses the space in this node's data directory, for all shards together. It is
+            returned only if you have access to all queues in the `default` namespace.
     """
 
     mode: str
@@ -1752,6 +1756,7 @@ class ClusterStatus:
     commit_p99: float
     backup_at: datetime | None
     engine_level: int
+    disk_usage: DiskUsage | None
 
 
 def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
@@ -1786,6 +1791,7 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         commit_p99=message.commit_p99_us / 1000000,
         backup_at=message.backup_at.ToDatetime(UTC) if message.HasField("backup_at") else None,
         engine_level=message.engine_level,
+        disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
     )
 
 
@@ -1969,7 +1975,7 @@ class ShardStatus:
         term: The current Raft term, which increases with each leader election.
         apply_pending_now: The number of write requests that are currently waiting to be applied.
         applied_total: The number of commands that this node has applied since it started.
-        live_jobs: The number of unfinished jobs, all of which are held in memory.
+        live_jobs: The number of unfinished jobs.
         state_bytes: The memory used by jobs and other stored data, in bytes.
         leader_id: The name of the shard's leader. It is empty if no leader is known.
         events_per_second: The shard's load, measured in job events per second over about the last 10
@@ -2006,6 +2012,41 @@ def decode_shard_status(message: cluster_pb2.ShardStatus) -> ShardStatus:
         leader_id=message.leader_id,
         events_per_second=message.events_per_second,
         namespaces=[item for item in message.namespaces],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class DiskUsage:
+    """What uses the space in a node's data directory. All sizes are in bytes.
+
+    Attributes:
+        unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
+        finished_bytes: Finished jobs whose retention has not expired.
+        reclaimable_bytes: Deleted and expired jobs whose space has not been reclaimed yet.
+        log_bytes: The Raft log.
+        snapshot_bytes: The snapshots.
+        search_index_bytes: The search index.
+        reserved_bytes: Space that is set aside, so that jobs can still finish when the disk is full.
+    """
+
+    unfinished_bytes: int
+    finished_bytes: int
+    reclaimable_bytes: int
+    log_bytes: int
+    snapshot_bytes: int
+    search_index_bytes: int
+    reserved_bytes: int
+
+
+def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
+    return DiskUsage(
+        unfinished_bytes=message.unfinished_bytes,
+        finished_bytes=message.finished_bytes,
+        reclaimable_bytes=message.reclaimable_bytes,
+        log_bytes=message.log_bytes,
+        snapshot_bytes=message.snapshot_bytes,
+        search_index_bytes=message.search_index_bytes,
+        reserved_bytes=message.reserved_bytes,
     )
 
 
@@ -2368,6 +2409,10 @@ class QueueInfo:
         max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
         ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
             off.
+        retention: The queue's own retention settings. It is not set if the server's defaults apply.
+        text_index: True if the words in the queue's payloads are indexed for search.
+        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
+        finished_bytes: The disk space that finished jobs use on each node, in bytes.
     """
 
     name: str
@@ -2394,6 +2439,10 @@ class QueueInfo:
     why: WaitReason | None
     max_group_depth: int
     ageing: float
+    retention: Retention | None
+    text_index: bool
+    unfinished_bytes: int
+    finished_bytes: int
 
 
 def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
@@ -2422,6 +2471,36 @@ def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
         why=decode_wait_reason(message.why) if message.HasField("why") else None,
         max_group_depth=message.max_group_depth,
         ageing=message.ageing_ms / 1000,
+        retention=decode_retention(message.retention) if message.HasField("retention") else None,
+        text_index=message.text_index,
+        unfinished_bytes=message.unfinished_bytes,
+        finished_bytes=message.finished_bytes,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Retention:
+    """How long finished jobs are kept. The server's default applies to each duration that is not set.
+
+    Attributes:
+        completed: How long completed jobs are kept in seconds.
+        dead: How long dead jobs are kept in seconds.
+        cancelled: How long cancelled jobs are kept in seconds.
+        max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
+    """
+
+    completed: float | None
+    dead: float | None
+    cancelled: float | None
+    max_bytes: int | None
+
+
+def decode_retention(message: queue_pb2.Retention) -> Retention:
+    return Retention(
+        completed=message.completed_ms / 1000 if message.HasField("completed_ms") else None,
+        dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
+        cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
+        max_bytes=message.max_bytes or None,
     )
 
 
@@ -3364,6 +3443,8 @@ class FoundJobs:
         cursor: Pass this value as `cursor` to get the next page. It is empty on the last page.
         duration: How long the search took in seconds.
         total_at_least: True if the server stopped counting early, so that more than `total` jobs may match.
+        partial: True if the search stopped before the page was full, which happens only with
+            `allow_partial`. Pass `cursor` to continue, even if this page has no jobs.
         log_index: The log index that these results include. Pass it to another client to make its reads at
             least as recent.
     """
@@ -3373,6 +3454,7 @@ class FoundJobs:
     cursor: str | None
     duration: float
     total_at_least: bool
+    partial: bool
     log_index: int
 
 
@@ -3383,6 +3465,7 @@ def decode_found_jobs(message: search_pb2.SearchJobsResponse) -> FoundJobs:
         cursor=message.cursor or None,
         duration=message.duration_ms / 1000,
         total_at_least=message.total_at_least,
+        partial=message.partial,
         log_index=message.log_index,
     )
 

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/queue.proto.
  */
 export const file_corvo_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEitQUKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDEhgKD21heF9ncm91cF9kZXB0aBicASABKAUSHAoJYWdlaW5nX21zGJ0BIAEoA0IIirUYBDICbXMiNgoRTGlzdFF1ZXVlc1JlcXVlc3QSDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJZChJMaXN0UXVldWVzUmVzcG9uc2USJwoGcXVldWVzGAEgAygLMg8uY29ydm8udjEuUXVldWVCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiTwoPR2V0UXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEg0KBXRyZW5kGGQgASgIEhIKCW1pbl9pbmRleBi/ASABKAQiTgoQR2V0UXVldWVSZXNwb25zZRIeCgVxdWV1ZRgBIAEoCzIPLmNvcnZvLnYxLlF1ZXVlEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKEAQoRUGF1c2VRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIsChJQYXVzZVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiZAoSUmVzdW1lUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLQoTUmVzdW1lUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJjChFEcmFpblF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKEkRyYWluUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJjChFDbGVhclF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIiwKEkNsZWFyUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJlChNEZXN0cm95UXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLgoURGVzdHJveVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiiwEKFVNldENvbmN1cnJlbmN5UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAICELkESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjAKFlNldENvbmN1cnJlbmN5UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiggEKFFNldERlcHRoTGltaXRSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi8KFVNldERlcHRoTGltaXRSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKNAgoSU2V0VGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEkoKBHJhdGUYAiABKAVCPIq1GDhxAAAAAAAA8D95AAAAAICELkGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRJTCgl3aW5kb3dfbXMYAyABKAVCQIq1GDwyAm1zcQAAAAAAAPA/eQAAAABwmZRBqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1NldFRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiZwoVUmVtb3ZlVGhyb3R0bGVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiMAoWUmVtb3ZlVGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATLvDQoMUXVldWVTZXJ2aWNlEoIBCgpMaXN0UXVldWVzEhsuY29ydm8udjEuTGlzdFF1ZXVlc1JlcXVlc3QaHC5jb3J2by52MS5MaXN0UXVldWVzUmVzcG9uc2UiOZACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIARAAYLT5JMCGGIGcXVldWVzEg4vYXBpL3YxL3F1ZXVlcxKCAQoIR2V0UXVldWUSGS5jb3J2by52MS5HZXRRdWV1ZVJlcXVlc3QaGi5jb3J2by52MS5HZXRRdWV1ZVJlc3BvbnNlIj+QAgGitRgUCgZxdWV1ZXMSBHJlYWQYAyACQAGC0+STAh5iBXF1ZXVlEhUvYXBpL3YxL3F1ZXVlcy97bmFtZX0SnwEKClBhdXNlUXVldWUSGy5jb3J2by52MS5QYXVzZVF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLlBhdXNlUXVldWVSZXNwb25zZSJWkrUYDzILUVVFVUVfRVJST1JAAaK1GBMKBnF1ZXVlcxIFcGF1c2UYBiACqrUYAggRgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcGF1c2USogEKC1Jlc3VtZVF1ZXVlEhwuY29ydm8udjEuUmVzdW1lUXVldWVSZXF1ZXN0Gh0uY29ydm8udjEuUmVzdW1lUXVldWVSZXNwb25zZSJWkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBnJlc3VtZRgGIAKqtRgCCBKC0+STAiE6ASoiHC9hcGkvdjEvcXVldWVzL3tuYW1lfS9yZXN1bWUSnQEKCkRyYWluUXVldWUSGy5jb3J2by52MS5EcmFpblF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkRyYWluUXVldWVSZXNwb25zZSJUkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBWRyYWluGAYgAqq1GAIIE4LT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2RyYWluEp8BCgpDbGVhclF1ZXVlEhsuY29ydm8udjEuQ2xlYXJRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5DbGVhclF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SYAGitRgTCgZxdWV1ZXMSBWNsZWFyGAYgAqq1GAIIFILT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2NsZWFyEp0BCgxEZXN0cm95UXVldWUSHS5jb3J2by52MS5EZXN0cm95UXVldWVSZXF1ZXN0Gh4uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVzcG9uc2UiTpK1GA8yC1FVRVVFX0VSUk9SYAGitRgUCgZxdWV1ZXMSBmRlbGV0ZRgGIAKqtRgCCBWC0+STAhcqFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKvAQoOU2V0Q29uY3VycmVuY3kSHy5jb3J2by52MS5TZXRDb25jdXJyZW5jeVJlcXVlc3QaIC5jb3J2by52MS5TZXRDb25jdXJyZW5jeVJlc3BvbnNlIlqStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFd3JpdGUYBiACqrUYAggWgtPkkwImOgEqIiEvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY29uY3VycmVuY3kSpgEKDVNldERlcHRoTGltaXQSHi5jb3J2by52MS5TZXREZXB0aExpbWl0UmVxdWVzdBofLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXNwb25zZSJUkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBXdyaXRlGAYgAqq1GAIIJ4LT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L2RlcHRoEqMBCgtTZXRUaHJvdHRsZRIcLmNvcnZvLnYxLlNldFRocm90dGxlUmVxdWVzdBodLmNvcnZvLnYxLlNldFRocm90dGxlUmVzcG9uc2UiV5K1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgV3cml0ZRgGIAKqtRgCCBeC0+STAiM6ASoiHi9hcGkvdjEvcXVldWVzL3tuYW1lfS90aHJvdHRsZRKqAQoOUmVtb3ZlVGhyb3R0bGUSHy5jb3J2by52MS5SZW1vdmVUaHJvdHRsZVJlcXVlc3QaIC5jb3J2by52MS5SZW1vdmVUaHJvdHRsZVJlc3BvbnNlIlWStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIGILT5JMCICoeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEipwYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhcKB3BlbmRpbmcYByABKANCBoq1GAIYARIWCgZhY3RpdmUYCCABKANCBoq1GAIYARIUCgRoZWxkGAkgASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAogASgDQgaKtRgCGAESFAoEZGVhZBgLIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgMIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGA0gASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGA4gASgDQgaKtRgCGAESGAoIZW5xdWV1ZWQYDyABKANCBoq1GAIYARIWCgZmYWlsZWQYECABKANCBoq1GAIYARI1ChFvbGRlc3RfcGVuZGluZ19hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoJbWF4X2RlcHRoGJYBIAEoBRIWCg1pbl9wZXJfc2Vjb25kGJcBIAEoARIXCg5vdXRfcGVyX3NlY29uZBiYASABKAESEAoHd29ya2VycxiZASABKAUSJQoDd2h5GJoBIAEoCzIXLmNvcnZvLnYxLkV4cGxhaW5SZWFzb24SDgoFdHJlbmQYmwEgAygDEhgKD21heF9ncm91cF9kZXB0aBicASABKAUSHAoJYWdlaW5nX21zGJ0BIAEoA0IIirUYBDICbXMSJwoJcmV0ZW50aW9uGJ4BIAEoCzITLmNvcnZvLnYxLlJldGVudGlvbhITCgp0ZXh0X2luZGV4GJ8BIAEoCBIZChB1bmZpbmlzaGVkX2J5dGVzGKABIAEoAxIXCg5maW5pc2hlZF9ieXRlcxihASABKAMitgEKCVJldGVudGlvbhIjCgxjb21wbGV0ZWRfbXMYASABKANCCIq1GAQyAm1zSACIAQESHgoHZGVhZF9tcxgCIAEoA0IIirUYBDICbXNIAYgBARIjCgxjYW5jZWxsZWRfbXMYAyABKANCCIq1GAQyAm1zSAKIAQESEQoJbWF4X2J5dGVzGAQgASgDQg8KDV9jb21wbGV0ZWRfbXNCCgoIX2RlYWRfbXNCDwoNX2NhbmNlbGxlZF9tcyI2ChFMaXN0UXVldWVzUmVxdWVzdBINCgV0cmVuZBhkIAEoCBISCgltaW5faW5kZXgYvwEgASgEIlkKEkxpc3RRdWV1ZXNSZXNwb25zZRInCgZxdWV1ZXMYASADKAsyDy5jb3J2by52MS5RdWV1ZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJPCg9HZXRRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRRdWV1ZVJlc3BvbnNlEh4KBXF1ZXVlGAEgASgLMg8uY29ydm8udjEuUXVldWUSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoQBChFQYXVzZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKElBhdXNlUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJkChJSZXN1bWVRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCItChNSZXN1bWVRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKEURyYWluUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSRHJhaW5RdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKEUNsZWFyUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSQ2xlYXJRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImUKE0Rlc3Ryb3lRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChREZXN0cm95UXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKLAQoVU2V0Q29uY3VycmVuY3lSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAgIQuQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMAoWU2V0Q29uY3VycmVuY3lSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKCAQoUU2V0RGVwdGhMaW1pdFJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAABlzc1BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLwoVU2V0RGVwdGhMaW1pdFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIo0CChJTZXRUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESSgoEcmF0ZRgCIAEoBUI8irUYOHEAAAAAAADwP3kAAAAAgIQuQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlElMKCXdpbmRvd19tcxgDIAEoBUJAirUYPDICbXNxAAAAAAAA8D95AAAAAHCZlEGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTU2V0VGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJnChVSZW1vdmVUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIwChZSZW1vdmVUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBMu8NCgxRdWV1ZVNlcnZpY2USggEKCkxpc3RRdWV1ZXMSGy5jb3J2by52MS5MaXN0UXVldWVzUmVxdWVzdBocLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXNwb25zZSI5kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgBEABgtPkkwIYYgZxdWV1ZXMSDi9hcGkvdjEvcXVldWVzEoIBCghHZXRRdWV1ZRIZLmNvcnZvLnYxLkdldFF1ZXVlUmVxdWVzdBoaLmNvcnZvLnYxLkdldFF1ZXVlUmVzcG9uc2UiP5ACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIAJAAYLT5JMCHmIFcXVldWUSFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKfAQoKUGF1c2VRdWV1ZRIbLmNvcnZvLnYxLlBhdXNlUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuUGF1c2VRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVwYXVzZRgGIAKqtRgCCBGC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9wYXVzZRKiAQoLUmVzdW1lUXVldWUSHC5jb3J2by52MS5SZXN1bWVRdWV1ZVJlcXVlc3QaHS5jb3J2by52MS5SZXN1bWVRdWV1ZVJlc3BvbnNlIlaStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGcmVzdW1lGAYgAqq1GAIIEoLT5JMCIToBKiIcL2FwaS92MS9xdWV1ZXMve25hbWV9L3Jlc3VtZRKdAQoKRHJhaW5RdWV1ZRIbLmNvcnZvLnYxLkRyYWluUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuRHJhaW5RdWV1ZVJlc3BvbnNlIlSStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFZHJhaW4YBiACqrUYAggTgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZHJhaW4SnwEKCkNsZWFyUXVldWUSGy5jb3J2by52MS5DbGVhclF1ZXVlUmVxdWVzdBocLmNvcnZvLnYxLkNsZWFyUXVldWVSZXNwb25zZSJWkrUYDzILUVVFVUVfRVJST1JgAaK1GBMKBnF1ZXVlcxIFY2xlYXIYBiACqrUYAggUgtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY2xlYXISnQEKDERlc3Ryb3lRdWV1ZRIdLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlcXVlc3QaHi5jb3J2by52MS5EZXN0cm95UXVldWVSZXNwb25zZSJOkrUYDzILUVVFVUVfRVJST1JgAaK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIFYLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9Eq8BCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiWpK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgV3cml0ZRgGIAKqtRgCCBaC0+STAiY6ASoiIS9hcGkvdjEvcXVldWVzL3tuYW1lfS9jb25jdXJyZW5jeRKmAQoNU2V0RGVwdGhMaW1pdBIeLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXF1ZXN0Gh8uY29ydm8udjEuU2V0RGVwdGhMaW1pdFJlc3BvbnNlIlSStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFd3JpdGUYBiACqrUYAggngtPkkwIgOgEqIhsvYXBpL3YxL3F1ZXVlcy97bmFtZX0vZGVwdGgSowEKC1NldFRocm90dGxlEhwuY29ydm8udjEuU2V0VGhyb3R0bGVSZXF1ZXN0Gh0uY29ydm8udjEuU2V0VGhyb3R0bGVSZXNwb25zZSJXkrUYDTILUVVFVUVfRVJST1KitRgTCgZxdWV1ZXMSBXdyaXRlGAYgAqq1GAIIF4LT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqoBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiVZK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggYgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A queue with its settings and job counts.
@@ -205,6 +205,34 @@ export type Queue = Message<"corvo.v1.Queue"> & {
    * @generated from field: int64 ageing_ms = 157;
    */
   ageingMs: bigint;
+
+  /**
+   * The queue's own retention settings. It is not set if the server's defaults apply.
+   *
+   * @generated from field: corvo.v1.Retention retention = 158;
+   */
+  retention?: Retention | undefined;
+
+  /**
+   * True if the words in the queue's payloads are indexed for search.
+   *
+   * @generated from field: bool text_index = 159;
+   */
+  textIndex: boolean;
+
+  /**
+   * The disk space that the large values of unfinished jobs use on each node, in bytes.
+   *
+   * @generated from field: int64 unfinished_bytes = 160;
+   */
+  unfinishedBytes: bigint;
+
+  /**
+   * The disk space that finished jobs use on each node, in bytes.
+   *
+   * @generated from field: int64 finished_bytes = 161;
+   */
+  finishedBytes: bigint;
 };
 
 /**
@@ -213,6 +241,48 @@ export type Queue = Message<"corvo.v1.Queue"> & {
  */
 export const QueueSchema: GenMessage<Queue> = /*@__PURE__*/
   messageDesc(file_corvo_v1_queue, 0);
+
+/**
+ * How long finished jobs are kept. The server's default applies to each duration that is not set.
+ *
+ * @generated from message corvo.v1.Retention
+ */
+export type Retention = Message<"corvo.v1.Retention"> & {
+  /**
+   * How long completed jobs are kept, in milliseconds.
+   *
+   * @generated from field: optional int64 completed_ms = 1;
+   */
+  completedMs?: bigint | undefined;
+
+  /**
+   * How long dead jobs are kept, in milliseconds.
+   *
+   * @generated from field: optional int64 dead_ms = 2;
+   */
+  deadMs?: bigint | undefined;
+
+  /**
+   * How long cancelled jobs are kept, in milliseconds.
+   *
+   * @generated from field: optional int64 cancelled_ms = 3;
+   */
+  cancelledMs?: bigint | undefined;
+
+  /**
+   * The most disk space that finished jobs may use, in bytes. It is 0, or omitted in REST, if there is no limit.
+   *
+   * @generated from field: int64 max_bytes = 4;
+   */
+  maxBytes: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.Retention.
+ * Use `create(RetentionSchema)` to create a new message.
+ */
+export const RetentionSchema: GenMessage<Retention> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 1);
 
 /**
  * The parameters of `ListQueues`.
@@ -241,7 +311,7 @@ export type ListQueuesRequest = Message<"corvo.v1.ListQueuesRequest"> & {
  * Use `create(ListQueuesRequestSchema)` to create a new message.
  */
 export const ListQueuesRequestSchema: GenMessage<ListQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 1);
+  messageDesc(file_corvo_v1_queue, 2);
 
 /**
  * The result of `ListQueues`.
@@ -269,7 +339,7 @@ export type ListQueuesResponse = Message<"corvo.v1.ListQueuesResponse"> & {
  * Use `create(ListQueuesResponseSchema)` to create a new message.
  */
 export const ListQueuesResponseSchema: GenMessage<ListQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 2);
+  messageDesc(file_corvo_v1_queue, 3);
 
 /**
  * The parameters of `GetQueue`.
@@ -305,7 +375,7 @@ export type GetQueueRequest = Message<"corvo.v1.GetQueueRequest"> & {
  * Use `create(GetQueueRequestSchema)` to create a new message.
  */
 export const GetQueueRequestSchema: GenMessage<GetQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 3);
+  messageDesc(file_corvo_v1_queue, 4);
 
 /**
  * The result of `GetQueue`.
@@ -333,7 +403,7 @@ export type GetQueueResponse = Message<"corvo.v1.GetQueueResponse"> & {
  * Use `create(GetQueueResponseSchema)` to create a new message.
  */
 export const GetQueueResponseSchema: GenMessage<GetQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 4);
+  messageDesc(file_corvo_v1_queue, 5);
 
 /**
  * The parameters of `PauseQueue`.
@@ -378,7 +448,7 @@ export type PauseQueueRequest = Message<"corvo.v1.PauseQueueRequest"> & {
  * Use `create(PauseQueueRequestSchema)` to create a new message.
  */
 export const PauseQueueRequestSchema: GenMessage<PauseQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 5);
+  messageDesc(file_corvo_v1_queue, 6);
 
 /**
  * The result of `PauseQueue`.
@@ -399,7 +469,7 @@ export type PauseQueueResponse = Message<"corvo.v1.PauseQueueResponse"> & {
  * Use `create(PauseQueueResponseSchema)` to create a new message.
  */
 export const PauseQueueResponseSchema: GenMessage<PauseQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 6);
+  messageDesc(file_corvo_v1_queue, 7);
 
 /**
  * The parameters of `ResumeQueue`.
@@ -436,7 +506,7 @@ export type ResumeQueueRequest = Message<"corvo.v1.ResumeQueueRequest"> & {
  * Use `create(ResumeQueueRequestSchema)` to create a new message.
  */
 export const ResumeQueueRequestSchema: GenMessage<ResumeQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 7);
+  messageDesc(file_corvo_v1_queue, 8);
 
 /**
  * The result of `ResumeQueue`.
@@ -457,7 +527,7 @@ export type ResumeQueueResponse = Message<"corvo.v1.ResumeQueueResponse"> & {
  * Use `create(ResumeQueueResponseSchema)` to create a new message.
  */
 export const ResumeQueueResponseSchema: GenMessage<ResumeQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 8);
+  messageDesc(file_corvo_v1_queue, 9);
 
 /**
  * The parameters of `DrainQueue`.
@@ -494,7 +564,7 @@ export type DrainQueueRequest = Message<"corvo.v1.DrainQueueRequest"> & {
  * Use `create(DrainQueueRequestSchema)` to create a new message.
  */
 export const DrainQueueRequestSchema: GenMessage<DrainQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 9);
+  messageDesc(file_corvo_v1_queue, 10);
 
 /**
  * The result of `DrainQueue`.
@@ -515,7 +585,7 @@ export type DrainQueueResponse = Message<"corvo.v1.DrainQueueResponse"> & {
  * Use `create(DrainQueueResponseSchema)` to create a new message.
  */
 export const DrainQueueResponseSchema: GenMessage<DrainQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 10);
+  messageDesc(file_corvo_v1_queue, 11);
 
 /**
  * The parameters of `ClearQueue`.
@@ -552,7 +622,7 @@ export type ClearQueueRequest = Message<"corvo.v1.ClearQueueRequest"> & {
  * Use `create(ClearQueueRequestSchema)` to create a new message.
  */
 export const ClearQueueRequestSchema: GenMessage<ClearQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 11);
+  messageDesc(file_corvo_v1_queue, 12);
 
 /**
  * The result of `ClearQueue`.
@@ -573,7 +643,7 @@ export type ClearQueueResponse = Message<"corvo.v1.ClearQueueResponse"> & {
  * Use `create(ClearQueueResponseSchema)` to create a new message.
  */
 export const ClearQueueResponseSchema: GenMessage<ClearQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 12);
+  messageDesc(file_corvo_v1_queue, 13);
 
 /**
  * The parameters of `DestroyQueue`.
@@ -610,7 +680,7 @@ export type DestroyQueueRequest = Message<"corvo.v1.DestroyQueueRequest"> & {
  * Use `create(DestroyQueueRequestSchema)` to create a new message.
  */
 export const DestroyQueueRequestSchema: GenMessage<DestroyQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 13);
+  messageDesc(file_corvo_v1_queue, 14);
 
 /**
  * The result of `DestroyQueue`.
@@ -631,7 +701,7 @@ export type DestroyQueueResponse = Message<"corvo.v1.DestroyQueueResponse"> & {
  * Use `create(DestroyQueueResponseSchema)` to create a new message.
  */
 export const DestroyQueueResponseSchema: GenMessage<DestroyQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 14);
+  messageDesc(file_corvo_v1_queue, 15);
 
 /**
  * The parameters of `SetConcurrency`.
@@ -675,7 +745,7 @@ export type SetConcurrencyRequest = Message<"corvo.v1.SetConcurrencyRequest"> & 
  * Use `create(SetConcurrencyRequestSchema)` to create a new message.
  */
 export const SetConcurrencyRequestSchema: GenMessage<SetConcurrencyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 15);
+  messageDesc(file_corvo_v1_queue, 16);
 
 /**
  * The result of `SetConcurrency`.
@@ -696,7 +766,7 @@ export type SetConcurrencyResponse = Message<"corvo.v1.SetConcurrencyResponse"> 
  * Use `create(SetConcurrencyResponseSchema)` to create a new message.
  */
 export const SetConcurrencyResponseSchema: GenMessage<SetConcurrencyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 16);
+  messageDesc(file_corvo_v1_queue, 17);
 
 /**
  * The parameters of `SetDepthLimit`.
@@ -740,7 +810,7 @@ export type SetDepthLimitRequest = Message<"corvo.v1.SetDepthLimitRequest"> & {
  * Use `create(SetDepthLimitRequestSchema)` to create a new message.
  */
 export const SetDepthLimitRequestSchema: GenMessage<SetDepthLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 17);
+  messageDesc(file_corvo_v1_queue, 18);
 
 /**
  * The result of `SetDepthLimit`.
@@ -761,7 +831,7 @@ export type SetDepthLimitResponse = Message<"corvo.v1.SetDepthLimitResponse"> & 
  * Use `create(SetDepthLimitResponseSchema)` to create a new message.
  */
 export const SetDepthLimitResponseSchema: GenMessage<SetDepthLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 18);
+  messageDesc(file_corvo_v1_queue, 19);
 
 /**
  * The parameters of `SetThrottle`.
@@ -812,7 +882,7 @@ export type SetThrottleRequest = Message<"corvo.v1.SetThrottleRequest"> & {
  * Use `create(SetThrottleRequestSchema)` to create a new message.
  */
 export const SetThrottleRequestSchema: GenMessage<SetThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 19);
+  messageDesc(file_corvo_v1_queue, 20);
 
 /**
  * The result of `SetThrottle`.
@@ -833,7 +903,7 @@ export type SetThrottleResponse = Message<"corvo.v1.SetThrottleResponse"> & {
  * Use `create(SetThrottleResponseSchema)` to create a new message.
  */
 export const SetThrottleResponseSchema: GenMessage<SetThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 20);
+  messageDesc(file_corvo_v1_queue, 21);
 
 /**
  * The parameters of `RemoveThrottle`.
@@ -870,7 +940,7 @@ export type RemoveThrottleRequest = Message<"corvo.v1.RemoveThrottleRequest"> & 
  * Use `create(RemoveThrottleRequestSchema)` to create a new message.
  */
 export const RemoveThrottleRequestSchema: GenMessage<RemoveThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 21);
+  messageDesc(file_corvo_v1_queue, 22);
 
 /**
  * The result of `RemoveThrottle`.
@@ -891,7 +961,7 @@ export type RemoveThrottleResponse = Message<"corvo.v1.RemoveThrottleResponse"> 
  * Use `create(RemoveThrottleResponseSchema)` to create a new message.
  */
 export const RemoveThrottleResponseSchema: GenMessage<RemoveThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 22);
+  messageDesc(file_corvo_v1_queue, 23);
 
 /**
  * Inspects, pauses, limits and deletes queues. You do not need to create a queue, because Corvo creates it when you
