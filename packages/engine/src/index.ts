@@ -26,6 +26,7 @@ export {
   otherQueues,
   QueueTotals,
 } from "./core/tables/queue-metrics.js";
+export { isReference, parseReference, type ValueReference } from "./core/tables/value-reference.js";
 export { isOther, mayKnow, queuesOf } from "./core/tenant.js";
 export type { ViewFeed } from "./core/view-feed.js";
 export { FeedKind, finishedFixedBytes, liveFixedBytes, queueFixedBytes } from "./core/view-format.js";

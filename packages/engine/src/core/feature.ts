@@ -171,6 +171,8 @@ export class Registry {
   readonly rpcQueries = new Map<DescMethod, QueryHandler["run"]>();
   readonly timers = new Map<number, TimerHandler["run"]>();
   readonly tables: AnyTable[] = [];
+  /** The tables that have `valueFields`. */
+  readonly tablesWithValues: AnyTable[] = [];
   readonly pagedTables: PagedTableSlot[] = [];
   readonly parkingCounters: ParkingCounter[] = [];
   readonly hooks = createHookLists();
@@ -199,6 +201,7 @@ export class Registry {
       for (const table of feature.tables ?? []) {
         claim(`table kind ${table.kind}`);
         this.tables.push(table);
+        if (table.spec.valueFields !== undefined) this.tablesWithValues.push(table);
         if (table.spec.owner !== "server" && !table.spec.unmetered) this.meteredKinds.add(table.kind);
       }
       for (const name of Object.keys({ ...feature.queries, ...feature.properties })) claim(`the query ${name}`);

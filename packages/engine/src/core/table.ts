@@ -4,7 +4,7 @@
 // Use columns for what changes often, such as counters, and the value for the rest. A `Row` is a handle: it is valid
 // until the row is removed, and other rows refer to it by its `serial`.
 
-import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type { DescField, DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { State } from "./state.js";
 import { decode, encode, encodeUtf8, noBytes, textOf } from "./tables/bytes.js";
 import type { EntityTable } from "./tables/entities.js";
@@ -19,6 +19,8 @@ export interface TableSpec<R = AnyRow> {
    * manages. Rows of the server live in shard 0.
    */
   readonly owner: "server" | "namespace" | "job";
+  /** For the rows of a job: the fields of the row's message that may hold a reference to a value. See `values.ts`. */
+  readonly valueFields?: readonly DescField[];
   /** Exempts the rows from their namespace's memory. The feature must limit their number itself. */
   readonly unmetered?: boolean;
   /** The rows are only configuration, so an engine that has nothing else still counts as unused. */

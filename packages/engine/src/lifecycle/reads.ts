@@ -9,7 +9,7 @@ import { readDocument } from "../core/document.js";
 import { checkInvariants, examine } from "../core/invariants.js";
 import { memoryRefusal } from "../core/memory.js";
 import type { SlotsOf } from "../core/reasons.js";
-import { canAccess, findJob, findQueueOf, findSeq40, isVisible, notLive } from "../core/resolve.js";
+import { canAccess, findJob, findQueueOf, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -19,6 +19,7 @@ import type { EventLog, EventRecord } from "../core/tables/events.js";
 import { JobState } from "../core/tables/job-table.js";
 import type { Measurements } from "../core/tables/queue-metrics.js";
 import { priorities, type Queue } from "../core/tables/queues.js";
+import type { ValueReference } from "../core/tables/value-reference.js";
 import {
   findNamespace,
   nameFor,
@@ -27,6 +28,7 @@ import {
   unknownNamespace,
   writtenNameFor,
 } from "../core/tenant.js";
+import { referencesOfJob, referencesOfRecord } from "../core/values.js";
 import type { ViewFeed } from "../core/view-feed.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
@@ -361,6 +363,19 @@ export class JobReads {
    */
   readEnded(bytes: Uint8Array): JobRecord | undefined {
     return endedRecord(this.state, bytes);
+  }
+
+  /** Reports whether the unfinished job with this sequence number refers to the value at this place. */
+  isValueOfLiveJob(seq: number, { segment, offset }: ArchivePlace): boolean {
+    const row = liveJobRow(this.state, seq);
+    return (
+      row !== -1 && referencesOfJob(this.state, row).some((one) => one.segment === segment && one.offset === offset)
+    );
+  }
+
+  /** Returns the values to which an archive record refers, whether or not the record is current. */
+  valuesOfRecord(bytes: Uint8Array): readonly ValueReference[] {
+    return referencesOfRecord(this.state, bytes);
   }
 
   /** Reports whether an archive record is current and belongs to the tenant. */

@@ -368,6 +368,16 @@ export class JobTable extends Pages {
     this.u8[row >>> 10][(row & 1023) * strideBytes + B.priority] |= History.revived;
   }
 
+  /** Whether the job may refer to values. If it does not, no code needs to look for references. See `values.ts`. */
+  hasValues(row: number): boolean {
+    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.priority] & History.values) !== 0;
+  }
+  setHasValues(row: number, value: boolean): void {
+    const page = this.u8[row >>> 10];
+    const at = (row & 1023) * strideBytes + B.priority;
+    page[at] = value ? page[at] | History.values : page[at] & ~History.values;
+  }
+
   /**
    * A value of `Suspicion`. Workers count their suspects, so do not change it while the job is assigned to a worker.
    */
@@ -382,6 +392,6 @@ export class JobTable extends Pages {
 }
 
 /** The byte `B.priority` also holds these bits, above the priority. */
-const History = { revived: 16, suspicion: 96 } as const;
+const History = { revived: 16, suspicion: 96, values: 128 } as const;
 const suspicionShift = 5;
 const priorityMask = 15;
