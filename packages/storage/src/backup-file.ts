@@ -233,6 +233,7 @@ function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<A
       place: { segment, offset: view.getUint32(at + 8, true) },
       seq: getU64(view, at),
       bytes: body.subarray(start, start + length),
+      isValue: false,
     };
     at = start + length;
   }

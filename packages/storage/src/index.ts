@@ -1,5 +1,6 @@
 export { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive/archive-segments.js";
 export * from "./archive/archive-store.js";
+export * from "./archive/file-reader.js";
 export { readDroppedMark } from "./archive/marks.js";
 export { archiveDirectory } from "./archive/scan.js";
 export { Semaphore } from "./archive/semaphore.js";

@@ -55,6 +55,16 @@ const openFilesMax = 64;
  * again.
  */
 export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserve {
+  declare skipTo: ArchiveStore["skipTo"];
+  declare backPressure: ArchiveStore["backPressure"];
+  declare written: ArchiveStore["written"];
+  declare readValue: ArchiveStore["readValue"];
+  declare warm: ArchiveStore["warm"];
+  declare compact: ArchiveStore["compact"];
+  declare segments: ArchiveStore["segments"];
+  declare storedBytes: ArchiveStore["storedBytes"];
+  declare segmentBytes: ArchiveStore["segmentBytes"];
+  declare location: ArchiveStore["location"];
   readonly #files: ArchiveFiles;
   /** Files that are open for reads. */
   readonly #cache: FileCache;
@@ -183,7 +193,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   async *recordsBetween(
     from: ArchivePlace,
     to: ArchivePlace,
-  ): AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }> {
+  ): AsyncIterable<ArchivedRecord> {
     this.#assertReady();
     this.#flushAll();
     await this.#step(async () => this.#assertWritten()); // Wait until all appended records are in their files.
@@ -201,7 +211,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
         const found = await this.#cache
           .use(path, (file) => readRecords(file, segment, offset, end))
           .catch(this.#reportDamage);
-        for (const one of found) yield one;
+        for (const one of found) yield { ...one, isValue: false };
         offset = found[found.length - 1].next;
       }
     }

@@ -1,34 +1,60 @@
-// The interface of the archive, which holds finished jobs on disk so that they take no memory. Jobs are appended to
-// segments in the order in which they finish, and retention deletes a whole segment at once.
+// The interface of the archive, which holds finished jobs and large values on disk so that they take no memory. Records
+// are appended to segments and never move. Space is reclaimed by dropping a whole segment, or by compacting it, which
+// turns the records that nothing uses any more into gaps.
+//
+// A record inside a gap or a dropped segment is "erased". That is no error, and the archive always has checksummed
+// proof of it. Any other record that cannot be read is "damaged".
 
 /** A position in the archive. It is part of the engine's state and the same on every replica. */
 export interface ArchivePlace {
-  /** The segment's number, an unsigned 32-bit integer. The engine chooses the first one, and later ones are higher. */
+  /** The segment's number, an unsigned 32-bit integer from 1 on. Later segments have higher numbers. */
   segment: number;
   /** The total size of the segment's earlier records. The header does not count, so the first record has offset 0. */
   offset: number;
 }
 
 /**
- * Stores finished jobs. The engine decides the place of each record. Records are not synced one by one: `sync` is
- * called before a snapshot lets the replica delete the log.
+ * Stores finished jobs and values. The engine decides the place of each record. Records are not synced one by one:
+ * `sync` is called before a snapshot lets the replica delete the log.
  */
 export interface ArchiveStore {
   /**
    * Deletes all records after `end`, which is the place in the restored snapshot, or the start of the first segment if
    * there is no snapshot. Replay writes them again. Call this once after opening, before any other method. Throws
-   * `ArchiveDamaged` if records before `end` are missing or damaged.
+   * `ArchiveDamaged` if finished jobs in the segment of `end` are missing or damaged.
    */
   rewindTo(end: ArchivePlace): Promise<void>;
   /**
-   * Copies a record into a buffer, from which the thread pool writes it soon after. `place` must be the current end of
-   * the archive or the start of a new segment, and `seq` is the job's creation sequence. A record never spans two
-   * segments. When the engine starts the next segment, the previous one gets a footer with its sorted IDs.
+   * Copies a record into a buffer, from which the thread pool writes it soon after. `seq` is the creation sequence of
+   * the finished job, or of the job that owns the value. If `place` lies beyond the end of the archive, everything in
+   * between counts as erased (see `skipTo`). A record never spans two segments.
    */
-  append(place: ArchivePlace, seq: number, bytes: Uint8Array): void;
+  append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue?: boolean): void;
+  /** Moves the end of the archive forward. Skipped segments count as dropped, and skipped offsets become a gap. */
+  skipTo(place: ArchivePlace): void;
   /**
-   * Returns a job's latest record, or undefined if it has none. Throws `ArchiveDamaged` if damage makes it impossible
-   * to tell.
+   * Returns a promise while too many appended bytes wait in memory, and otherwise undefined. Wait for it before you
+   * append more. It never rejects, and it does not wait for space on a full disk.
+   */
+  backPressure(): Promise<void> | undefined;
+  /**
+   * Resolves when another thread can read everything that was appended so far from the files. Rejects with `DiskFull`
+   * while some records wait for room.
+   */
+  written(): Promise<void>;
+  /**
+   * Reads a value of `length` bytes on the calling thread, and checks its checksum and that the job `seq` owns it.
+   * Returns undefined if it was erased, and throws `ArchiveDamaged`. The result is valid until the next call or `await`.
+   */
+  readValue(place: ArchivePlace, seq: number, length: number): Uint8Array | undefined;
+  /**
+   * Loads values into the page cache in the thread pool, so that `readValue` does not wait for the disk. It never
+   * rejects, because `readValue` reports any problem.
+   */
+  warm(values: readonly { place: ArchivePlace; length: number }[]): Promise<void>;
+  /**
+   * Returns the latest record of a finished job that has not been erased, or undefined if it has none. Throws
+   * `ArchiveDamaged` if damage makes it impossible to tell.
    */
   find(seq: number): Promise<{ place: ArchivePlace; bytes: Uint8Array } | undefined>;
   /**
@@ -36,19 +62,34 @@ export interface ArchiveStore {
    * Neighbouring records are read together, about a megabyte at a time, so only what `visit` keeps takes memory.
    */
   findEach(seqs: readonly number[], visit: VisitRecord): Promise<void>;
-  /** Returns the record at this place. Throws `ArchiveDamaged` if it is damaged or its segment was dropped. */
+  /** Returns the finished job at this place. Throws `ArchiveDamaged` if it is damaged or was erased. */
   read(place: ArchivePlace): Promise<Uint8Array>;
   /**
-   * Reads the records between two places in order, without those of dropped segments, a megabyte at a time. Throws
-   * `ArchiveDamaged`.
+   * Reads the finished jobs between two places in order, a megabyte at a time, and with `values` also the values. Erased
+   * records are left out. Throws `ArchiveDamaged`, but not for a damaged value that was not asked for.
    */
-  recordsBetween(from: ArchivePlace, to: ArchivePlace): AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }>;
+  recordsBetween(from: ArchivePlace, to: ArchivePlace, options?: { values?: boolean }): AsyncIterable<ArchivedRecord>;
   /** Makes all appended records durable. Rejects with `DiskFull` while some of them wait for room. */
   sync(): Promise<void>;
-  /** Deletes whole segments. The open segment can be among them if nothing will be appended to it. */
+  /** Deletes any whole segments. The open segment can be among them if nothing will be appended to it. */
   dropSegments(segments: readonly number[]): Promise<void>;
-  /** The total size of all records. */
+  /**
+   * Erases the records of a segment for which `keep` returns false, and frees their space. `keep` receives the records
+   * in order, about a megabyte at a time. The bytes of values are not checked. Nothing may be appended to the segment
+   * afterwards. If this rejects with `DiskFull`, `ArchiveDamaged` or an error from `keep`, the segment is unchanged and
+   * the archive keeps working.
+   */
+  compact(segment: number, keep: KeepRecords): Promise<void>;
+  /** Returns the ascending numbers of the segments that have not been dropped, including those whose file is lost. */
+  segments(): number[];
+  /** Returns the size of a segment's records that have not been erased, including `archiveRecordOverheadBytes` for each. */
+  storedBytes(segment: number): number;
+  /** Returns the disk space that a segment's records take. A gap frees only the whole blocks of 4 KiB inside it. */
+  segmentBytes(segment: number): number;
+  /** The sum of `segmentBytes` over all segments. */
   readonly bytes: number;
+  /** What another thread needs to create an `ArchiveFileReader`, besides the disk. It is plain data. */
+  readonly location: ArchiveLocation;
   /** Writes the buffers without a sync. Replay writes again what `sync` did not cover. */
   close(): Promise<void>;
 }
@@ -56,13 +97,24 @@ export interface ArchiveStore {
 /** One record of the archive. */
 export interface ArchivedRecord {
   place: ArchivePlace;
-  /** The job's creation sequence. */
+  /** The creation sequence of the finished job, or of the job that owns the value. */
   seq: number;
   bytes: Uint8Array;
+  isValue: boolean;
 }
 
 /** Returns false if it wants no more records. */
 export type VisitRecord = (record: ArchivedRecord) => unknown;
+
+/** Decides for each record whether it is still in use. */
+export type KeepRecords = (records: ArchivedRecord[]) => Promise<boolean[]>;
+
+/** Says where an archive's files are on its disk, and to which cluster and shard they belong. */
+export interface ArchiveLocation {
+  directory: string;
+  clusterId: string;
+  shard: number;
+}
 
 /** Reads the whole archive, for backups. */
 export interface ArchiveExport {

@@ -211,7 +211,7 @@ function* groupNeighbours(wanted: Wanted[]): Generator<Wanted[]> {
 }
 
 function checked([seq, place]: Wanted, record: { seq: number; bytes: Uint8Array }): ArchivedRecord {
-  if (record.seq === seq) return { seq, place, bytes: record.bytes };
+  if (record.seq === seq) return { seq, place, bytes: record.bytes, isValue: false };
   throw new ArchiveDamaged(
     place.segment,
     place.offset,

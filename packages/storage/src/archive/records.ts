@@ -11,6 +11,7 @@ import { archiveSegmentIdentity } from "./scan.js";
 interface ReadRecord {
   place: ArchivePlace;
   bytes: Uint8Array;
+  seq: number;
   next: number;
 }
 
@@ -34,6 +35,7 @@ export async function readRecords(
     found.push({
       place: { segment: number, offset: record.offset - segmentHeaderBytes },
       bytes: record.body,
+      seq: record.index,
       next: record.end - segmentHeaderBytes,
     });
     const next = record.end >= limit ? undefined : reader.tryNext();
@@ -61,7 +63,7 @@ export async function* checkedRecords(
       if (step.record.chain !== chain || step.record.kind !== kinds.archived)
         throw new ArchiveDamaged(number, offset, "a record is corrupt or missing, because its checksum does not match");
       chain = step.record.sum;
-      yield { place: { segment: number, offset }, seq: step.record.index, bytes: step.record.body };
+      yield { place: { segment: number, offset }, seq: step.record.index, bytes: step.record.body, isValue: false };
     }
   } finally {
     await file.close();
