@@ -35,6 +35,7 @@ class NoLog implements LogStore {
     if (this.#founding !== undefined) yield [this.#founding];
   }
   dropThrough = (): Promise<void> => done;
+  roll = (): Promise<void> => done;
   resetTo = (): Promise<void> => done;
   close = (): Promise<void> => done;
 }

@@ -39,7 +39,7 @@ export interface StorageOptions {
   levelPath?: string;
   /** Whether writes are synced to disk. The default is true. */
   durable?: boolean;
-  /** The size of a log segment. The default is 64 MiB. */
+  /** The preallocated size of a log segment. The default is 24 MiB. */
   segmentBytes?: number;
   /** The disk space reserved for the archive on a full disk. The default is 64 MiB. */
   archiveReserveBytes?: number;

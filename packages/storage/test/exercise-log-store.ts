@@ -126,6 +126,23 @@ export function exerciseLogStore(name: string, make: () => Promise<LogStoreUnder
       await again.close();
     });
 
+    on("drops all entries up to a roll, and keeps its position and hard state", async (under) => {
+      const log = await under.open();
+      const hardState = { term: 2, vote: 1, commit: 3 };
+      await log.append({ entries: sampleEntries(1, 3, 2), hardState });
+      await log.roll();
+      await log.roll();
+      await log.dropThrough(3);
+      assert.equal(log.firstIndex, 4);
+      await log.close();
+      const again = await under.open();
+      assert.deepEqual([again.firstIndex, again.lastIndex, again.found.lastTerm], [4, 3, 2]);
+      assert.deepEqual(again.found.hardState, hardState);
+      await again.append({ entries: sampleEntries(4, 5, 2) });
+      assertEntries(await readAll(again), sampleEntries(4, 5, 2));
+      await again.close();
+    });
+
     on("continues after a received snapshot", async (under) => {
       const log = await under.open();
       await log.append({ entries: sampleEntries(1, 10, 1), hardState: { term: 3, vote: 2, commit: 4 } });

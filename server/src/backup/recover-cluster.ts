@@ -208,6 +208,7 @@ function wholeLog(log: LogStore): LogStore {
     read: (from, to) => log.read(from, to),
     append: async () => {},
     dropThrough: async () => {},
+    roll: async () => {},
     resetTo: async () => {},
     close: async () => {},
   };

@@ -83,6 +83,8 @@ export class MemoryLog implements LogStore {
     });
   }
 
+  async roll(): Promise<void> {}
+
   resetTo(index: number, _term: number): Promise<void> {
     this.#last = index;
     return this.#enqueue(() => {

@@ -2,7 +2,7 @@
 // recognize a sector that was never written.
 
 import { type Disk, type DiskFile, isNoSpace } from "../disk/disk.js";
-import { encodeSegmentHeader, type SegmentIdentity } from "./segment.js";
+import { aligned, encodeSegmentHeader, type SegmentIdentity } from "./segment.js";
 import { zeros } from "./segment-reader.js";
 
 /** The number of zeros that are written between two syncs. */
@@ -69,4 +69,12 @@ export function toEndOfBlock(
   const lastBlock = to - (to % blockBytes);
   const padding = Math.min(lastBlock + blockBytes, size) - to;
   return lastBlock < from || lastBlock === to || padding <= 0 ? buffers : [...buffers, zeros.subarray(0, padding)];
+}
+
+/**
+ * Pads a write that ends at `to`, and makes its file longer, with at least `reservedBytes` zeros and up to the end of a
+ * block. A later write of that many bytes then needs no further space.
+ */
+export function pastEndOfFile(buffers: readonly Uint8Array[], to: number, reservedBytes: number): Uint8Array[] {
+  return [...buffers, zeros.subarray(0, aligned(to + reservedBytes, blockBytes) - to)];
 }

@@ -61,6 +61,26 @@ describe("level log", () => {
     expect(rejected).toBeGreaterThan(0);
   });
 
+  it("leaves no dropped entry in LevelDB's files after a roll", async () => {
+    const { root, options } = await made();
+    const log = await openLevelLog(options);
+    const isStored = async (data: Uint8Array): Promise<boolean> => {
+      const names = await readdir(join(root, "log-level"));
+      const files = await Promise.all(names.map((name) => readFile(join(root, "log-level", name))));
+      return files.some((bytes) => bytes.includes(Buffer.from(data)));
+    };
+    for (const first of [1, 11]) {
+      const entries = sampleEntries(first, first + 9, 1, 200);
+      await log.append({ entries });
+      await log.dropThrough(first + 2);
+      await log.roll();
+      expect(await isStored(entries[5].data)).toBe(true);
+      await log.dropThrough(first + 9);
+      for (const { data } of entries) expect(await isStored(data)).toBe(false);
+    }
+    await log.close();
+  });
+
   it("refuses another node's data", async () => {
     const { options } = await made();
     await expect(openLevelLog({ ...options, identity: { ...sampleIdentity, nodeId: 2 } })).rejects.toThrow(LogDamaged);

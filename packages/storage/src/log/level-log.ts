@@ -42,7 +42,7 @@ type Database = ClassicLevel<Buffer, Buffer>;
 const name = "log-level";
 const readBytes = 512 * 1024;
 /** The free space is checked again after this many appended bytes. */
-const spaceCheckBytes = 16 * 1024 * 1024;
+const spaceCheckBytes = 8 * 1024 * 1024;
 
 /**
  * The log in LevelDB: one synced batch per group commit. LevelDB's own checksums are not sufficient (single flipped
@@ -61,6 +61,8 @@ export class LevelLog implements LogStore, SpaceReserve {
   #bytes: number;
   #pressure: DiskPressure = "none";
   #uncheckedBytes = 0;
+  /** The last index at each call of `roll` whose entries have not been erased yet, in ascending order. */
+  #rolledAfter: number[] = [];
 
   constructor(
     private readonly options: LevelLogOptions,
@@ -155,14 +157,29 @@ export class LevelLog implements LogStore, SpaceReserve {
     if (slice.length > 0) yield slice;
   }
 
-  dropThrough(index: number): Promise<void> {
-    return this.#commits.alone(async () => {
+  async dropThrough(index: number): Promise<void> {
+    await this.#commits.alone(async () => {
       const firstIndex = Math.min(index, this.#meta.lastIndex) + 1;
       if (firstIndex <= this.#meta.firstIndex) return;
       for (const length of this.#lengths.splice(0, firstIndex - this.#meta.firstIndex)) this.#bytes -= length;
       await this.#putMeta({ ...this.#meta, firstIndex }, []);
       await this.database.clear({ gte: entryKey(0), lt: entryKey(firstIndex) });
     });
+    // LevelDB keeps deleted values in its files until it compacts them. Appends continue meanwhile.
+    const rolledAfter = this.#rolledAfter.filter((last) => last <= index);
+    if (rolledAfter.length === 0) return;
+    this.#rolledAfter = this.#rolledAfter.slice(rolledAfter.length);
+    await this.database.compactRange(entryKey(0), entryKey(this.#meta.firstIndex));
+  }
+
+  async roll(): Promise<void> {
+    await this.#commits.alone(async () => {});
+    if (this.#pressure !== "none") return;
+    const { lastIndex } = this.#meta;
+    this.#rolledAfter = [...this.#rolledAfter.filter((last) => last < lastIndex), lastIndex];
+    // This moves the entries from LevelDB's memory into a table. A table that had both an entry and its deletion could
+    // be left out of the next compaction.
+    await this.database.compactRange(entryKey(0), entryKey(0));
   }
 
   resetTo(index: number, term: number): Promise<void> {

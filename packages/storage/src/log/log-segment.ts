@@ -19,6 +19,7 @@ export interface LogSegment {
   path: string;
   number: number;
   seed: number;
+  /** The size with which the file was created. Large records make it longer. */
   sizeBytes: number;
   /** The offset of the next record. */
   end: number;

@@ -42,6 +42,11 @@ export interface LogStore {
    * contain them.
    */
   dropThrough(index: number): Promise<void>;
+  /**
+   * Prepares the erasure of all entries so far: a later `dropThrough` that includes them leaves none of their bytes in
+   * the log's files. It may do nothing while the disk is full.
+   */
+  roll(): Promise<void>;
   /** Replaces the log with an empty one after a received snapshot. The next entry has the index `index` + 1. */
   resetTo(index: number, term: number): Promise<void>;
   readonly bytes: number;

@@ -37,7 +37,7 @@ export interface ScannedSegment {
   number: number;
   seed: number;
   sizeBytes: number;
-  /** The size with which the file was created. A record that is larger than a whole segment makes the file longer. */
+  /** The size with which the file was created. Large records make the file longer. */
   allocatedBytes: number;
   /** The start of the last intact record, or the end of the header if there are no records. */
   lastOffset: number;

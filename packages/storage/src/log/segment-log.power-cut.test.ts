@@ -6,10 +6,14 @@ import { made, open } from "../../test/sample-segment-log.js";
 import type { SimulatedDisk } from "../disk/simulated-disk.js";
 import type { HardState, LoggedEntry } from "./log-store.js";
 
-/** Appends until the power fails. Returns the acknowledged and the submitted entries. */
+/**
+ * Appends until the power fails. Returns the acknowledged and the submitted entries. With `grows`, segments grow, and
+ * the disk is full for a while.
+ */
 async function runUntilPowerCut(
   disk: SimulatedDisk,
   workload: number,
+  grows: boolean,
 ): Promise<{ acked: number; handedIn: LoggedEntry[]; ackedState?: HardState; dropped: number }> {
   const random = seededRandom(workload);
   const result: { acked: number; handedIn: LoggedEntry[]; ackedState?: HardState; dropped: number } = {
@@ -19,8 +23,13 @@ async function runUntilPowerCut(
   };
   let term = 1;
   try {
-    const log = await open(disk);
+    const log = await open(disk, grows ? { largeRecordBytes: 1 } : {});
     for (let step = 0; step < 14; step++) {
+      if (grows && step === 6) {
+        await log.refill();
+        disk.capacityBytes = disk.usedBytes + 300;
+      }
+      if (log.pressure !== "none") disk.capacityBytes = Number.POSITIVE_INFINITY;
       const waits: Promise<void>[] = [];
       for (let count = 0; count <= random() % 3; count++) {
         const from = result.handedIn.length + 1;
@@ -40,6 +49,11 @@ async function runUntilPowerCut(
         result.dropped = result.acked - 2;
         await log.dropThrough(result.dropped);
       }
+      if (grows && step === 11) {
+        await log.roll();
+        result.dropped = result.acked;
+        await log.dropThrough(result.dropped);
+      }
     }
     await log.close();
   } catch {
@@ -49,11 +63,18 @@ async function runUntilPowerCut(
 }
 
 describe("segment log: power cut", () => {
-  it("keeps everything acknowledged when the power goes at any write, sync or rename", async () => {
+  it.for([
+    ["", false],
+    [", while segments grow, fill the disk and are rolled", true],
+  ] as const)("keeps everything acknowledged when the power goes at any write, sync or rename%s", async ([, grows]) => {
     await forEachSeed([1], 0.25, async (workload) => {
       const whole = await made();
       const before = whole.changes;
-      await runUntilPowerCut(whole, workload);
+      const kinds = new Set<string>();
+      whole.fault = ({ kind }) => void kinds.add(kind);
+      const uncut = await runUntilPowerCut(whole, workload, grows);
+      expect(uncut.acked).toBe(uncut.handedIn.length);
+      if (workload === 1) expect(kinds.has("truncate"), "a write found no room").toBe(grows);
       const total = whole.changes - before;
       expect(total).toBeGreaterThan(60);
       for (let cut = 1; cut <= total; cut++) {
@@ -62,8 +83,9 @@ describe("segment log: power cut", () => {
           const start = disk.changes;
           disk.fault = (operation) =>
             operation.change - start === cut && operation.kind !== "read" ? { error: "POWER", afterBytes } : undefined;
-          const { acked, handedIn, ackedState, dropped } = await runUntilPowerCut(disk, workload);
+          const { acked, handedIn, ackedState, dropped } = await runUntilPowerCut(disk, workload, grows);
           disk.fault = undefined;
+          disk.capacityBytes = Number.POSITIVE_INFINITY;
           disk.crash();
           const label = `workload ${workload}, cut ${cut}, ${afterBytes} bytes`;
           const log = await open(disk).catch((error) => {

@@ -1,8 +1,14 @@
 // Implements `LogStore` with preallocated segment files. This is the default backend.
+//
+// A segment is filled with zeros before it is used, because overwriting them makes a small sync faster than appending
+// does, and cannot fail for lack of space. For large records, the zeros would only double the writes. So while records
+// are large and the disk has plenty of room, a full segment grows instead of being closed. If the disk fills up
+// meanwhile, the log continues in the next preallocated segment.
 
+import { isNoSpace } from "../disk/disk.js";
 import type { FailpointHook } from "../disk/failpoints.js";
 import type { DiskPressure, SpaceReserve } from "../disk/space.js";
-import { toEndOfBlock } from "../format/preallocate.js";
+import { pastEndOfFile, toEndOfBlock, writeZeros } from "../format/preallocate.js";
 import { aligned, alignmentOf, encodeRecord, kinds, segmentHeaderBytes } from "../format/segment.js";
 import type { BatchIndex } from "./batch-index.js";
 import { BatchEncoder, type LogPosition } from "./batch-record.js";
@@ -26,10 +32,12 @@ export interface SegmentLogOptions extends HardStateOptions {
    */
   durable?: boolean;
   /**
-   * The size of a segment; the default is 64 MiB. Each segment costs one sync and that many bytes of zeros. The space
-   * kept for acks on a full disk is a multiple of it.
+   * The preallocated size of a segment; the default is 24 MiB. Each segment costs one sync and that many bytes of zeros.
+   * The space kept for acks on a full disk is a multiple of it.
    */
   segmentBytes?: number;
+  /** A full segment grows while the average record has at least this size. The default is 32 KiB. */
+  largeRecordBytes?: number;
   /** The number of preallocated segments. The default is 2. */
   reserveSegments?: number;
   failpoint?: FailpointHook;
@@ -44,7 +52,11 @@ export interface SegmentLogOptions extends HardStateOptions {
   onFailure?: (error: Error) => void;
 }
 
-export const logSegmentBytesDefault = 64 * 1024 * 1024;
+/** A server's largest entry has about 20 MiB, and must fit into a preallocated segment when the disk is full. */
+export const logSegmentBytesDefault = 24 * 1024 * 1024;
+/** A segment grows to at most this many times its preallocated size, so that old entries can still be deleted soon. */
+const growthFactor = 6;
+const largeRecordBytesDefault = 32 * 1024;
 /** The space kept at the end of a segment for the record that closes it. */
 const closingBytes = 64;
 /**
@@ -94,6 +106,10 @@ export class SegmentLog implements LogStore, SpaceReserve {
   #dropping: Promise<void> = Promise.resolve();
   /** A moving average of the sync durations, in which each new one has a weight of one eighth. */
   #syncMs = Number.POSITIVE_INFINITY;
+  /** A moving average of the record sizes, in which each new one has a weight of one sixteenth. */
+  #recordBytes = 0;
+  /** The size to which the active segment may grow. It is undefined until that segment is full for the first time. */
+  #growthLimit: number | undefined;
 
   constructor(
     private readonly options: SegmentLogOptions,
@@ -198,6 +214,19 @@ export class SegmentLog implements LogStore, SpaceReserve {
     await this.#dropBefore(keep);
   }
 
+  roll(): Promise<void> {
+    return this.#commits.alone(async () => {
+      const hasEntries = this.#index.findSegment(this.#active.number) < this.#index.count;
+      if (hasEntries) {
+        await this.#reserve.refill();
+        if (this.pressure !== "none") return; // The spare segments are for commands that free space.
+        await this.#roll();
+      }
+      // Older segments can be deleted only after this one has a batch.
+      if (this.#active.batches === 0) await this.#write([]);
+    });
+  }
+
   resetTo(index: number, term: number): Promise<void> {
     this.#accepted = index;
     return this.#commits.alone(async () => {
@@ -247,11 +276,54 @@ export class SegmentLog implements LogStore, SpaceReserve {
 
   #commit(appends: readonly Append[]): Promise<void> | undefined {
     const active = this.#active;
-    const full = active.batches > 0 && active.end + this.#encoder.sizeOf(appends) + closingBytes > active.sizeBytes;
-    return full ? this.#roll().then(() => this.#write(appends)) : this.#write(appends);
+    const bytes = this.#encoder.sizeOf(appends);
+    this.#recordBytes += (bytes - this.#recordBytes) / 16;
+    const end = active.end + bytes + closingBytes;
+    if (active.batches === 0 || end <= active.sizeBytes) return this.#write(appends);
+    if (this.#recordBytes < (this.options.largeRecordBytes ?? largeRecordBytesDefault))
+      return this.#rollAndWrite(appends);
+    if (this.#growthLimit !== undefined) return this.#grow(appends, end, this.#growthLimit);
+    return this.#findGrowthLimit().then((limit) => this.#grow(appends, end, (this.#growthLimit = limit)));
   }
 
-  #write(appends: readonly Append[]): Promise<void> | undefined {
+  #rollAndWrite(appends: readonly Append[]): Promise<void> {
+    return this.#roll().then(() => this.#write(appends));
+  }
+
+  /**
+   * Returns the size to which the active segment may grow. The log notices a filling disk when it cannot create a spare
+   * segment, and that must happen while the archive and snapshots still have room. So it grows only on a disk with
+   * several times the space.
+   */
+  async #findGrowthLimit(): Promise<number> {
+    const limit = growthFactor * (this.options.segmentBytes ?? logSegmentBytesDefault);
+    const freeBytes = await this.options.disk.freeBytes().catch(() => 0);
+    return this.pressure === "none" && freeBytes >= 4 * limit ? limit : 0;
+  }
+
+  /** Writes a record that ends at `end`, after the preallocated part of the active segment, or else in the next segment. */
+  #grow(appends: readonly Append[], end: number, limit: number): Promise<void> | undefined {
+    if (end > limit) return this.#rollAndWrite(appends);
+    try {
+      return this.#write(appends, true);
+    } catch (error) {
+      // A write that found no room can be repeated elsewhere. This error is not from a sync, because a growing
+      // segment is synced in the thread pool.
+      if (!isNoSpace(error)) throw error;
+      return this.#erasePartialWrite().then(() => this.#rollAndWrite(appends));
+    }
+  }
+
+  /** Removes what a failed write has left after the last record, so that the segment can be closed. */
+  async #erasePartialWrite(): Promise<void> {
+    const { file, end, sizeBytes } = this.#active;
+    const fileBytes = Math.min(await file.size(), Math.max(sizeBytes, end + closingBytes));
+    await file.truncate(fileBytes);
+    await writeZeros(file, end, fileBytes);
+    await file.sync();
+  }
+
+  #write(appends: readonly Append[], isGrowing = false): Promise<void> | undefined {
     const { failpoint } = this.options;
     const active = this.#active;
     let hardState: HardState | undefined;
@@ -259,11 +331,10 @@ export class SegmentLog implements LogStore, SpaceReserve {
     const voteChanged =
       hardState !== undefined &&
       (hardState.term !== (this.#hardState?.term ?? 0) || hardState.vote !== (this.#hardState?.vote ?? 0));
-    if (hardState !== undefined) this.#hardState = hardState;
     const first = active.batches === 0;
     const buffers = this.#encoder.encode(
       appends,
-      first ? this.#hardState : hardState,
+      first ? (hardState ?? this.#hardState) : hardState,
       first ? this.#written : undefined,
       this.#written.index,
       active.seed,
@@ -271,7 +342,8 @@ export class SegmentLog implements LogStore, SpaceReserve {
     );
     failpoint?.("log.beforeWrite");
     const offset = active.end;
-    this.#put(buffers, this.#encoder.bytes, this.#encoder.sum);
+    this.#put(buffers, this.#encoder.bytes, this.#encoder.sum, isGrowing);
+    if (hardState !== undefined) this.#hardState = hardState;
     active.batches++;
     this.counters.batches++;
     let indexed = false;
@@ -286,7 +358,8 @@ export class SegmentLog implements LogStore, SpaceReserve {
     failpoint?.("log.afterWrite");
     // Without syncs the slot file is not updated, because it must never be ahead of the log. The next open updates it.
     if (this.#durable) {
-      if (voteChanged || this.#encoder.bytes > inlineBytesMax || this.#syncMs >= (this.options.inlineSyncMsMax ?? 0))
+      const isSmall = this.#encoder.bytes <= inlineBytesMax && !isGrowing;
+      if (voteChanged || !isSmall || this.#syncMs >= (this.options.inlineSyncMsMax ?? 0))
         return this.#sync(active, voteChanged);
       this.#syncNow(active);
     }
@@ -328,10 +401,13 @@ export class SegmentLog implements LogStore, SpaceReserve {
       .then(() => this.options.failpoint?.("log.afterSync"));
   }
 
-  /** Writes a record at the end of the active segment. */
-  #put(buffers: readonly Uint8Array[], bytes: number, sum: number): void {
+  /** Writes a record at the end of the active segment. If the write fails, the state of the log is unchanged. */
+  #put(buffers: readonly Uint8Array[], bytes: number, sum: number, isGrowing = false): void {
     const active = this.#active;
-    active.file.writeSync(toEndOfBlock(buffers, active.end, active.end + bytes, active.sizeBytes), active.end);
+    const padded = isGrowing
+      ? pastEndOfFile(buffers, active.end + bytes, 2 * closingBytes)
+      : toEndOfBlock(buffers, active.end, active.end + bytes, active.sizeBytes);
+    active.file.writeSync(padded, active.end);
     const end = aligned(active.end + bytes, this.#alignment);
     this.#bytes += end - active.end;
     this.counters.bytes += bytes;
@@ -354,6 +430,7 @@ export class SegmentLog implements LogStore, SpaceReserve {
     this.#mark(kinds.continued);
     if (this.#durable) await this.#active.file.sync();
     this.#segments.push(openedSegment(spare, this.options.identity));
+    this.#growthLimit = undefined;
   }
 
   /** Returns the index that the first stored entry would have if the log began with this segment. */
