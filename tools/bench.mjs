@@ -10,8 +10,9 @@ and each row shows Corvo's ratio to the best of the others. docs/operations/perf
 Usage: npm run bench -- [flags]
 
 Examples:
-  npm run bench -- --save report.json                    run the whole comparison (about 15 minutes)
+  npm run bench -- --save report.json                    run the whole comparison (about 20 minutes)
   npm run bench -- --only "worker, Go"                   run only the rows for Go workers
+  npm run bench -- --only "KB|empty server"              measure large payloads, a backlog of 2 GB and an empty server (Linux only)
   npm run bench -- --publish report.json                 write the results into docs/operations/performance.md
   npm run bench -- --corvo-only --only "flow control"    measure fairness between tenants, and the cost of groups and limits
   npm run bench -- --corvo-only --only "three shards"    measure the gain from sharding on three nodes (about 3 minutes, Linux only)

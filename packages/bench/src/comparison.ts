@@ -1,10 +1,10 @@
 // Compares Corvo with other job queues under the loads that applications have. In each round of a row, every product
 // gets one turn on a new queue. A row's result is the median, over the rounds, of Corvo's ratio to the round's best peer.
 // Servers and clients stay alive between turns, so that they are measured warm.
-import { randomBytes } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
+import { randomPayload } from "./payloads.js";
 import { Client, type Installer, type Program } from "./program.js";
 import { type Server, startCorvo, startNats, startRedis } from "./servers.js";
 import type { Row } from "./table.js";
@@ -62,10 +62,10 @@ export const shapes: readonly Shape[] = [
   ]),
   shape("enqueue to handler at 100 jobs/s", "latency", "TypeScript", 10, { perSecond: 100 }),
   shape("enqueue to handler at 2,000 jobs/s", "latency", "TypeScript", 10, { perSecond: 2000, must: 1.5, aim: 2 }),
-  ...[10, 100].flatMap((kilobytes) => [
-    shape(`enqueue with ${kilobytes} KB`, "enqueue", "TypeScript", 10, { payloadBytes: kilobytes * 1000 }),
-    shape(`worker with ${kilobytes} KB`, "work", "TypeScript", 10, { payloadBytes: kilobytes * 1000 }),
-  ]),
+  shape("enqueue with 10 KB", "enqueue", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
+  shape("worker with 10 KB", "work", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
+  shape("enqueue with 100 KB", "enqueue", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
+  shape("worker with 100 KB", "work", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 1, { nodes: 3 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 100, { nodes: 3, must: 1.5, aim: 3 }),
 ];
@@ -150,6 +150,8 @@ export class Comparison {
   async stop(): Promise<void> {
     await Promise.all([...this.clients.values()].map((client) => client.stop()));
     await Promise.allSettled([...this.servers.values()].map(async (server) => (await server).stop()));
+    this.clients.clear();
+    this.servers.clear();
   }
 
   /** Runs the load without measuring it. Returns how many jobs a worker needs for a turn of the usual length. */
@@ -246,12 +248,6 @@ async function quiet(msMax: number): Promise<boolean> {
     if (busyMs() - before <= stepMs / 5) return true;
   }
   return false;
-}
-
-/** The text is random, because PostgreSQL would compress a repeated character to almost nothing. */
-function randomPayload(bytes: number): string {
-  const text = randomBytes(bytes).toString("base64");
-  return JSON.stringify({ data: text.slice(0, bytes - '{"data":""}'.length) });
 }
 
 function expectJobs(what: string, found: number, expected: number): void {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { backlogRows } from "./backlog.js";
 import { type ProductResult, ratios, shapes } from "./comparison.js";
 import { updateDocument } from "./document.js";
 import type { Installer } from "./program.js";
@@ -36,7 +37,12 @@ test("--only takes parts of names, and a whole name selects only that row", () =
 
 test("the document has every row, with its targets", async () => {
   const bed = new TestBed({ corvo: "", directory: "", runs: 1, seconds: 1, only: "", print: () => {} });
-  const plans = [...shapes, ...aloneRows(bed, {} as Installer), ...(await groups(bed)).flatMap(({ rows }) => rows)];
+  const plans = [
+    ...shapes,
+    ...backlogRows,
+    ...aloneRows(bed, {} as Installer),
+    ...(await groups(bed)).flatMap(({ rows }) => rows),
+  ];
   const all = plans.map(({ name, must, aim }) => row(name, { must, aim }));
   const targets = (text: string) =>
     text.match(/^\| .*/gm)?.map((line) =>

@@ -44,8 +44,6 @@ export interface ResponseBody {
   ms: number;
 }
 
-const responseMsMax = 60_000;
-
 /** A running client program. The caller stops it. */
 export class Client {
   private readonly child: ChildProcess;
@@ -63,7 +61,7 @@ export class Client {
   }
 
   /** Sends a command and returns the response. The promise is rejected if the program exits or hangs. */
-  async ask(command: Command): Promise<ResponseBody> {
+  async ask(command: Command, responseMsMax = 60_000): Promise<ResponseBody> {
     let hung = false;
     const timer = setTimeout(() => {
       hung = this.child.kill("SIGKILL");

@@ -44,7 +44,7 @@ export async function startRedis({ command, version }: Program, home: string): P
   const port = await freePort();
   // The append-only file makes snapshots unnecessary, so they are turned off.
   const flags = `--port ${port} --bind 127.0.0.1 --save  --appendonly yes --appendfsync always`.split(" ");
-  const stop = await startUntil(command, [[...flags, "--dir", home]], /Ready to accept connections/);
+  const { stop } = await startUntil(command, [[...flags, "--dir", home]], /Ready to accept connections/);
   const empty = async () => {
     const socket = connect(port, "127.0.0.1");
     socket.write("FLUSHALL\r\n");
@@ -54,7 +54,11 @@ export async function startRedis({ command, version }: Program, home: string): P
   return { url: `127.0.0.1:${port}`, version, empty, stop };
 }
 
-export async function startNats({ command, version }: Program, home: string, nodes: number): Promise<Server> {
+export async function startNats(
+  { command, version }: Program,
+  home: string,
+  nodes: number,
+): Promise<Server & Processes> {
   const firstPort = await freePort(2 * nodes);
   const addresses = Array.from({ length: 2 * nodes }, (_, i) => `127.0.0.1:${firstPort + i}`);
   const routes = addresses.splice(nodes);
@@ -69,12 +73,19 @@ export async function startNats({ command, version }: Program, home: string, nod
     writeFileSync(file, JSON.stringify(config, null, 2));
     return ["--config", file];
   });
-  const stop = await startUntil(command, flags, nodes > 1 ? /new metadata leader/ : /Server is ready/);
-  return { url: addresses.join(","), version, stop };
+  const processes = await startUntil(command, flags, nodes > 1 ? /new metadata leader/ : /Server is ready/);
+  return { url: addresses.join(","), version, ...processes };
 }
 
-/** Starts a process for each list of flags, and waits until one logs `ready`. Returns a function that stops them. */
-async function startUntil(command: string, flags: string[][], ready: RegExp): Promise<() => Promise<unknown>> {
+interface Processes {
+  /** The ID of the first process. */
+  pid: number;
+  /** Kills all of them. */
+  stop(): Promise<unknown>;
+}
+
+/** Starts a process for each list of flags, and waits until one logs `ready`. */
+async function startUntil(command: string, flags: string[][], ready: RegExp): Promise<Processes> {
   const children = flags.map((args) => spawn(command, args));
   const exits = children.map((child) => once(child, "close"));
   const stop = () => {
@@ -92,7 +103,7 @@ async function startUntil(command: string, flags: string[][], ready: RegExp): Pr
         });
       Promise.race(exits).then(() => reject(new Error(`${command} did not start:\n${log}`)), reject);
     });
-    return stop;
+    return { pid: children[0].pid ?? 0, stop };
   } catch (error) {
     await stop();
     throw error;

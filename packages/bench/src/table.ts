@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Backlog, backlogRows } from "./backlog.js";
 import { Comparison, type ProductResult, shapes } from "./comparison.js";
 import { machine, syncsPerSecond } from "./machine.js";
 import type { Installer } from "./program.js";
@@ -47,17 +48,29 @@ export interface TableReport {
 
 /** Measures Corvo against other job queues. Yields the report so far after each row. */
 export async function* runComparison(options: TableOptions, installer: Installer): AsyncGenerator<TableReport> {
-  const wanted = chosen(options, shapes);
+  const wanted = chosen(options, [...shapes, ...backlogRows]);
   if (wanted.length === 0) return;
   const report = newReport(options);
   const home = mkdtempSync(join(options.directory, "corvo-bench-"));
   chmodSync(home, 0o755); // PostgreSQL may run as another user.
   const comparison = new Comparison(options, installer, home);
+  const backlog = new Backlog(options, installer, home);
+  const soFar = (): TableReport => ({
+    ...report,
+    versions: [...new Set([...comparison.versions, ...backlog.versions])],
+  });
   try {
-    await comparison.install(wanted);
-    for (const shape of wanted) {
+    const wantedShapes = shapes.filter((shape) => wanted.includes(shape));
+    await comparison.install(wantedShapes);
+    for (const shape of wantedShapes) {
       report.rows.push(await comparison.measure(shape));
-      yield { ...report, versions: [...comparison.versions] };
+      yield soFar();
+    }
+    await comparison.stop();
+    for (const plan of backlogRows.filter((row) => wanted.includes(row))) {
+      const run = () => plan.run(backlog, 0).catch((error: Error) => ({ value: 0, errors: 1, note: error.message }));
+      report.rows.push(await measured(options, { ...plan, once: true }, run));
+      yield soFar();
     }
   } finally {
     await comparison.stop();
@@ -179,8 +192,9 @@ export function conditions({ machine: m, syncsPerSecond, runs, seconds, versions
   return `${computer}; \`--runs ${runs} --seconds ${seconds}\`${versions.map((version) => `; ${version}`).join("")}.`;
 }
 
-export function verdict({ more, median, must, aim, errors }: Row): string {
+export function verdict({ more, median, must, aim, errors, products }: Row): string {
   if (errors > 0) return "FAILED";
+  if (must === undefined && products === undefined) return "no target";
   if (must === undefined || aim === undefined) return median < 1 ? "behind" : "not behind";
   const meets = (bound: number): boolean => (more ? median >= bound : median <= bound);
   return meets(aim) ? "aim reached" : meets(must) ? "must reached" : "FALLS SHORT";

@@ -29,8 +29,8 @@ export interface RowPlan<T> {
   unit: string;
   /** True if a higher value is better. */
   more: boolean;
-  must: number;
-  aim: number;
+  must?: number;
+  aim?: number;
   /** True if the row runs only once regardless of `--runs`, because it takes long and varies little. */
   once?: boolean;
   /** Takes one measurement. `turn` numbers the runs, starting at 0. */
