@@ -24,7 +24,7 @@ const mib = 1024 * 1024;
 /** The live jobs take less than a megabyte. The rest is for events, audit records and an hour of request IDs. */
 const stateBytesMax = 128 * mib;
 /** The nodes of other tests get smaller files. */
-const defaultSizes = { CORVO_LOG_SEGMENT_SIZE: "64MiB", CORVO_ARCHIVE_RESERVE: "64MiB" };
+const defaultSizes = { CORVO_LOG_SEGMENT_SIZE: "24MiB", CORVO_ARCHIVE_RESERVE: "16MiB" };
 
 type Args = Record<string, unknown>;
 

@@ -36,7 +36,7 @@ export interface TestServer extends AsyncDisposable {
 }
 
 const defaultFlags = {
-  "log-segment-size": "1MiB", // The server's defaults would fill each new data directory with 256 MiB of zeros.
+  "log-segment-size": "1MiB", // The server's defaults would fill each new data directory with 68 MiB of zeros.
   "archive-reserve": "1MiB",
   bind: "127.0.0.1:0",
   "shutdown-timeout": "2s",

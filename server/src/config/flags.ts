@@ -97,16 +97,16 @@ export const serverFlags: readonly ServerFlag[] = [
   {
     name: "log-segment-size",
     kind: "bytes",
-    default: "64MiB",
+    default: "24MiB",
     min: 65_536,
     max: 1024 * mib,
     description:
-      "Size of each Raft log file. Corvo reserves space for two extra files, so that workers can still finish jobs when the disk is full.",
+      "Size of a new Raft log file. Under heavy load, a file grows to up to six times this size. Corvo reserves space for two extra files, so that workers can still finish jobs when the disk is full.",
   },
   {
     name: "archive-reserve",
     kind: "bytes",
-    default: "64MiB",
+    default: "16MiB",
     min: 65_536,
     max: 1024 * mib,
     description: "Disk space that each shard reserves for storing jobs that finish while the disk is full.",
