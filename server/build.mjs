@@ -53,8 +53,8 @@ async function buildServer() {
 const engineFromSource = {
   name: "engine-from-source",
   setup(bundle) {
-    bundle.onLoad({ filter: /[\\/]engine[\\/]dist[\\/]tables[\\/][^\\/]*\.js$/ }, ({ path }) => ({
-      contents: readFileSync(join(dirname(path), "../../src/tables", `${basename(path, ".js")}.ts`), "utf8"),
+    bundle.onLoad({ filter: /[\\/]engine[\\/]dist[\\/]core[\\/]tables[\\/][^\\/]*\.js$/ }, ({ path }) => ({
+      contents: readFileSync(join(dirname(path), "../../../src/core/tables", `${basename(path, ".js")}.ts`), "utf8"),
       resolveDir: dirname(path),
       loader: "ts",
     }));
