@@ -9,10 +9,10 @@ import * as search from "@corvo/gen/corvo/v1/search_pb.js";
 import * as batch from "@corvo/gen/corvo/v1/batch_pb.js";
 import * as budget from "@corvo/gen/corvo/v1/budget_pb.js";
 import * as bulk from "@corvo/gen/corvo/v1/bulk_pb.js";
+import * as queue from "@corvo/gen/corvo/v1/queue_pb.js";
 import * as cluster from "@corvo/gen/corvo/v1/cluster_pb.js";
 import * as event from "@corvo/gen/corvo/v1/event_pb.js";
 import * as limit from "@corvo/gen/corvo/v1/limit_pb.js";
-import * as queue from "@corvo/gen/corvo/v1/queue_pb.js";
 import * as stats from "@corvo/gen/corvo/v1/stats_pb.js";
 import * as namespace from "@corvo/gen/corvo/v1/namespace_pb.js";
 import * as schedule from "@corvo/gen/corvo/v1/schedule_pb.js";
@@ -32,12 +32,6 @@ export const generatedCalls = {
   "setPriority": { method: job.JobService.method.changeJobPriority, ...{"args":["jobId","priority"],"fields":{"jobId":"job_id","priority":"priority"}} },
   "delete": { method: job.JobService.method.deleteJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "explain": { method: explain.ExplainService.method.explainJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
-  "status": { method: cluster.ClusterService.method.getClusterStatus, ...{"args":[],"fields":{}} },
-  "workers": { method: cluster.ClusterService.method.listWorkers, ...{"args":[],"fields":{},"result":"workers"} },
-  "quietWorker": { method: cluster.ClusterService.method.quietWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
-  "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
-  "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
-  "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types"}} },
   "queues": { method: queue.QueueService.method.listQueues, ...{"args":[],"fields":{},"result":"queues"} },
   "queue": { method: queue.QueueService.method.getQueue, ...{"args":["queue"],"fields":{"queue":"name"},"result":"queue"} },
   "pauseQueue": { method: queue.QueueService.method.pauseQueue, ...{"args":["queue"],"fields":{"queue":"name","note":"note"}} },
@@ -49,14 +43,20 @@ export const generatedCalls = {
   "setDepthLimit": { method: queue.QueueService.method.setDepthLimit, ...{"args":["queue","max"],"fields":{"queue":"name","max":"max"}} },
   "setThrottle": { method: queue.QueueService.method.setThrottle, ...{"args":["queue","rate","windowMs"],"fields":{"queue":"name","rate":"rate","windowMs":"window_ms"}} },
   "removeThrottle": { method: queue.QueueService.method.removeThrottle, ...{"args":["queue"],"fields":{"queue":"name"}} },
+  "status": { method: cluster.ClusterService.method.getClusterStatus, ...{"args":[],"fields":{}} },
+  "workers": { method: cluster.ClusterService.method.listWorkers, ...{"args":[],"fields":{},"result":"workers"} },
+  "quietWorker": { method: cluster.ClusterService.method.quietWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
+  "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
+  "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
+  "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types"}} },
   "setGroupWeight": { method: scheduling.SchedulingService.method.setGroupWeight, ...{"args":["name","group","weight"],"fields":{"name":"name","group":"group","weight":"weight"}} },
   "setGroupDepthLimit": { method: scheduling.SchedulingService.method.setGroupDepthLimit, ...{"args":["name","max"],"fields":{"name":"name","max":"max"}} },
   "setAgeing": { method: scheduling.SchedulingService.method.setAgeing, ...{"args":["name","ageingMs"],"fields":{"name":"name","ageingMs":"ageing_ms"}} },
   "groups": { method: scheduling.SchedulingService.method.listGroups, ...{"args":["name"],"fields":{"name":"name","group":"group","limit":"limit"}} },
   "demand": { method: scheduling.SchedulingService.method.getDemand, ...{"args":["queues"],"fields":{"queues":"queues","max":"max"}} },
-  "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["name"],"fields":{"name":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes"}} },
-  "removeRetention": { method: storage.StorageService.method.removeRetention, ...{"args":["name"],"fields":{"name":"name"}} },
-  "setTextIndex": { method: storage.StorageService.method.setTextIndex, ...{"args":["name","enabled"],"fields":{"name":"name","enabled":"enabled"}} },
+  "setRetention": { method: storage.StorageService.method.setRetention, ...{"args":["queue"],"fields":{"queue":"name","completedMs":"completed_ms","deadMs":"dead_ms","cancelledMs":"cancelled_ms","maxBytes":"max_bytes"}} },
+  "removeRetention": { method: storage.StorageService.method.removeRetention, ...{"args":["queue"],"fields":{"queue":"name"}} },
+  "setTextIndex": { method: storage.StorageService.method.setTextIndex, ...{"args":["queue","enabled"],"fields":{"queue":"name","enabled":"enabled"}} },
   "agents.iterations": { method: agent.AgentService.method.listIterations, ...{"args":["jobId"],"fields":{"jobId":"job_id"},"result":"iterations"} },
   "agents.replay": { method: agent.AgentService.method.replayJob, ...{"args":["jobId","iteration"],"fields":{"jobId":"job_id","iteration":"from"},"result":"jobId"} },
   "agents.policies": { method: agent.AgentService.method.listApprovalPolicies, ...{"args":[],"fields":{},"result":"policies"} },

@@ -35,6 +35,8 @@ type stubs struct {
 
 	bulk corvov1connect.BulkServiceClient
 
+	queue corvov1connect.QueueServiceClient
+
 	cluster corvov1connect.ClusterServiceClient
 
 	dev corvov1connect.DevServiceClient
@@ -42,8 +44,6 @@ type stubs struct {
 	event corvov1connect.EventServiceClient
 
 	limit corvov1connect.LimitServiceClient
-
-	queue corvov1connect.QueueServiceClient
 
 	stats corvov1connect.StatsServiceClient
 
@@ -73,11 +73,11 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.batch = corvov1connect.NewBatchServiceClient(client, url, options...)
 	s.budget = corvov1connect.NewBudgetServiceClient(client, url, options...)
 	s.bulk = corvov1connect.NewBulkServiceClient(client, url, options...)
+	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
 	s.cluster = corvov1connect.NewClusterServiceClient(client, url, options...)
 	s.dev = corvov1connect.NewDevServiceClient(client, url, options...)
 	s.event = corvov1connect.NewEventServiceClient(client, url, options...)
 	s.limit = corvov1connect.NewLimitServiceClient(client, url, options...)
-	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
 	s.stats = corvov1connect.NewStatsServiceClient(client, url, options...)
 	s.live = corvov1connect.NewLiveServiceClient(client, url, options...)
 	s.namespace = corvov1connect.NewNamespaceServiceClient(client, url, options...)
@@ -248,7 +248,8 @@ func (c *Client) SetPriority(ctx context.Context, jobID string, priority Priorit
 	return err
 }
 
-// Delete permanently deletes a job in any state.
+// Delete permanently deletes a job in any state. Its data is erased from the server's files within the time of
+// `--erase-within`, which is one hour by default.
 //
 // jobID: The ID of the job.
 func (c *Client) Delete(ctx context.Context, jobID string, options ...CallOption) error {
@@ -267,94 +268,6 @@ func (c *Client) Explain(ctx context.Context, jobID string) (Explanation, error)
 	request.JobId = jobID
 	response, err := checkedCall(ctx, c, check, c.rpc.explain.ExplainJob, request)
 	return decodeExplanation(response), err
-}
-
-// Status returns the health of the cluster, as seen by the node that you are connected to.
-func (c *Client) Status(ctx context.Context) (ClusterStatus, error) {
-	check, request := new(argumentCheck), new(corvov1.GetClusterStatusRequest)
-	response, err := checkedCall(ctx, c, check, c.rpc.cluster.GetClusterStatus, request)
-	return decodeClusterStatus(response), err
-}
-
-// Workers returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
-//
-// Result: The workers, most recently seen first.
-func (c *Client) Workers(ctx context.Context) ([]WorkerInfo, error) {
-	check, request := new(argumentCheck), new(corvov1.ListWorkersRequest)
-	response, err := checkedCall(ctx, c, check, c.rpc.cluster.ListWorkers, request)
-	return mapList(response.GetWorkers(), func(item *corvov1.Worker) WorkerInfo { return decodeWorkerInfo(item) }), err
-}
-
-// QuietWorker stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the
-// command with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
-// restarts. It stays in effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is
-// exiting.
-//
-// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
-// host. It fails with `NOT_FOUND` if there is no such worker.
-func (c *Client) QuietWorker(ctx context.Context, workerID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.QuietWorkerRequest)
-	request.Id = workerID
-	_, err := checkedCall(ctx, c, check, c.rpc.cluster.QuietWorker, request, options...)
-	return err
-}
-
-// StopWorker stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The
-// worker learns of the command with its next heartbeat.
-//
-// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
-// host. It fails with `NOT_FOUND` if there is no such worker.
-func (c *Client) StopWorker(ctx context.Context, workerID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.StopWorkerRequest)
-	request.Id = workerID
-	_, err := checkedCall(ctx, c, check, c.rpc.cluster.StopWorker, request, options...)
-	return err
-}
-
-// ResumeWorker cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has
-// already exited, you must restart it yourself.
-//
-// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
-// host. It fails with `NOT_FOUND` if there is no such worker.
-func (c *Client) ResumeWorker(ctx context.Context, workerID string, options ...CallOption) error {
-	check, request := new(argumentCheck), new(corvov1.ResumeWorkerRequest)
-	request.Id = workerID
-	_, err := checkedCall(ctx, c, check, c.rpc.cluster.ResumeWorker, request, options...)
-	return err
-}
-
-// ListEventsOptions holds the options of [Client.Events].
-type ListEventsOptions struct {
-	// After returns only events with a sequence number above this value. Use it to resume where you stopped. By
-	// default you start at the oldest stored event.
-	After uint64
-
-	// Limit is the maximum number of events to return, from 1 to 1,000. The default is 100.
-	Limit int
-
-	// Queues returns only events from these queues. By default you get events from all queues. The list can have at
-	// most 100 items.
-	Queues []string
-
-	// JobIDs returns only events about these jobs. By default you get events about all jobs. The list can have at
-	// most 100 items.
-	JobIDs []string
-
-	// Types returns only events of these types, such as `completed` or `dead`. By default you get all types. The
-	// list can have at most 100 items.
-	Types []string
-}
-
-// Events returns a page of stored events, oldest first.
-func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, error) {
-	check, request := new(argumentCheck), new(corvov1.ListEventsRequest)
-	request.AfterSeq = o.After
-	request.Limit = check.limit("limit", o.Limit, 1000)
-	request.Queues = o.Queues
-	request.JobIds = o.JobIDs
-	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*")
-	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
-	return decodeEventPage(response), err
 }
 
 // Queues returns all queues with their settings and job counts, sorted by name.
@@ -489,6 +402,94 @@ func (c *Client) RemoveThrottle(ctx context.Context, queue string, options ...Ca
 	return err
 }
 
+// Status returns the health of the cluster, as seen by the node that you are connected to.
+func (c *Client) Status(ctx context.Context) (ClusterStatus, error) {
+	check, request := new(argumentCheck), new(corvov1.GetClusterStatusRequest)
+	response, err := checkedCall(ctx, c, check, c.rpc.cluster.GetClusterStatus, request)
+	return decodeClusterStatus(response), err
+}
+
+// Workers returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
+//
+// Result: The workers, most recently seen first.
+func (c *Client) Workers(ctx context.Context) ([]WorkerInfo, error) {
+	check, request := new(argumentCheck), new(corvov1.ListWorkersRequest)
+	response, err := checkedCall(ctx, c, check, c.rpc.cluster.ListWorkers, request)
+	return mapList(response.GetWorkers(), func(item *corvov1.Worker) WorkerInfo { return decodeWorkerInfo(item) }), err
+}
+
+// QuietWorker stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the
+// command with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+// restarts. It stays in effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is
+// exiting.
+//
+// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
+// host. It fails with `NOT_FOUND` if there is no such worker.
+func (c *Client) QuietWorker(ctx context.Context, workerID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.QuietWorkerRequest)
+	request.Id = workerID
+	_, err := checkedCall(ctx, c, check, c.rpc.cluster.QuietWorker, request, options...)
+	return err
+}
+
+// StopWorker stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The
+// worker learns of the command with its next heartbeat.
+//
+// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
+// host. It fails with `NOT_FOUND` if there is no such worker.
+func (c *Client) StopWorker(ctx context.Context, workerID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.StopWorkerRequest)
+	request.Id = workerID
+	_, err := checkedCall(ctx, c, check, c.rpc.cluster.StopWorker, request, options...)
+	return err
+}
+
+// ResumeWorker cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has
+// already exited, you must restart it yourself.
+//
+// workerID: The ID of the worker. The request applies to every worker with this ID in your namespace, on any
+// host. It fails with `NOT_FOUND` if there is no such worker.
+func (c *Client) ResumeWorker(ctx context.Context, workerID string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.ResumeWorkerRequest)
+	request.Id = workerID
+	_, err := checkedCall(ctx, c, check, c.rpc.cluster.ResumeWorker, request, options...)
+	return err
+}
+
+// ListEventsOptions holds the options of [Client.Events].
+type ListEventsOptions struct {
+	// After returns only events with a sequence number above this value. Use it to resume where you stopped. By
+	// default you start at the oldest stored event.
+	After uint64
+
+	// Limit is the maximum number of events to return, from 1 to 1,000. The default is 100.
+	Limit int
+
+	// Queues returns only events from these queues. By default you get events from all queues. The list can have at
+	// most 100 items.
+	Queues []string
+
+	// JobIDs returns only events about these jobs. By default you get events about all jobs. The list can have at
+	// most 100 items.
+	JobIDs []string
+
+	// Types returns only events of these types, such as `completed` or `dead`. By default you get all types. The
+	// list can have at most 100 items.
+	Types []string
+}
+
+// Events returns a page of stored events, oldest first.
+func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, error) {
+	check, request := new(argumentCheck), new(corvov1.ListEventsRequest)
+	request.AfterSeq = o.After
+	request.Limit = check.limit("limit", o.Limit, 1000)
+	request.Queues = o.Queues
+	request.JobIds = o.JobIDs
+	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*")
+	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
+	return decodeEventPage(response), err
+}
+
 // SetGroupWeight sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3
 // gets three times the share of a group with the default weight of 1. The change also applies to jobs that are
 // already waiting.
@@ -602,10 +603,10 @@ type SetRetentionOptions struct {
 // that you omit stay as they are. The change also applies to jobs that have already finished, so a shorter
 // retention deletes jobs.
 //
-// name: The name of the queue.
-func (c *Client) SetRetention(ctx context.Context, name string, o SetRetentionOptions, options ...CallOption) error {
+// queue: The name of the queue.
+func (c *Client) SetRetention(ctx context.Context, queue string, o SetRetentionOptions, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.SetRetentionRequest)
-	request.Name = check.queue(name)
+	request.Name = check.queue(queue)
 	request.CompletedMs = mapPointer(o.Completed, func(item time.Duration) int64 { return durationIn[int64](check, "completed", item, time.Millisecond) })
 	request.DeadMs = mapPointer(o.Dead, func(item time.Duration) int64 { return durationIn[int64](check, "dead", item, time.Millisecond) })
 	request.CancelledMs = mapPointer(o.Cancelled, func(item time.Duration) int64 { return durationIn[int64](check, "cancelled", item, time.Millisecond) })
@@ -617,10 +618,10 @@ func (c *Client) SetRetention(ctx context.Context, name string, o SetRetentionOp
 // RemoveRetention removes a queue's own retention settings, so that the server's defaults apply to it again.
 // Jobs that are older than those defaults are deleted.
 //
-// name: The name of the queue.
-func (c *Client) RemoveRetention(ctx context.Context, name string, options ...CallOption) error {
+// queue: The name of the queue.
+func (c *Client) RemoveRetention(ctx context.Context, queue string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RemoveRetentionRequest)
-	request.Name = check.queue(name)
+	request.Name = check.queue(queue)
 	_, err := checkedCall(ctx, c, check, c.rpc.storage.RemoveRetention, request, options...)
 	return err
 }
@@ -629,12 +630,12 @@ func (c *Client) RemoveRetention(ctx context.Context, name string, options ...Ca
 // index, a search for text reads the payloads, which is slow for very large queues. With it, each job costs more
 // CPU time and disk space.
 //
-// name: The name of the queue.
+// queue: The name of the queue.
 //
 // enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the background.
-func (c *Client) SetTextIndex(ctx context.Context, name string, enabled bool, options ...CallOption) error {
+func (c *Client) SetTextIndex(ctx context.Context, queue string, enabled bool, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.SetTextIndexRequest)
-	request.Name = check.queue(name)
+	request.Name = check.queue(queue)
 	request.Enabled = enabled
 	_, err := checkedCall(ctx, c, check, c.rpc.storage.SetTextIndex, request, options...)
 	return err
@@ -3520,6 +3521,159 @@ func decodeBulkItemOutcome(message *corvov1.BulkItemOutcome) (value BulkItemOutc
 	return value
 }
 
+// QueueInfo is a queue with its settings and job counts.
+type QueueInfo struct {
+	// Name is the name of the queue.
+	Name string
+
+	// Paused is true if the queue is paused, so that workers receive no jobs from it.
+	Paused bool
+
+	// MaxConcurrency is the queue's concurrency limit, which is the most jobs that can run at once. It is 0 if
+	// there is no limit.
+	MaxConcurrency int
+
+	// RateLimit is the queue's rate limit, which is the most jobs that can start within `RateWindow`. It is 0 if
+	// there is no limit.
+	RateLimit int
+
+	// RateWindow is the length of the rate limit's sliding window.
+	RateWindow time.Duration
+
+	// CreatedAt is when the queue was first used.
+	CreatedAt time.Time
+
+	// Pending is the number of jobs that are waiting for a worker.
+	Pending int64
+
+	// Active is the number of jobs that are running.
+	Active int64
+
+	// Held is the number of jobs that are held for approval.
+	Held int64
+
+	// Completed is the number of completed jobs that are still stored.
+	Completed int64
+
+	// Dead is the number of dead jobs that are still stored.
+	Dead int64
+
+	// Scheduled is the number of jobs that are waiting for their scheduled time.
+	Scheduled int64
+
+	// Retrying is the number of jobs that are waiting to be retried.
+	Retrying int64
+
+	// Cancelled is the number of cancelled jobs that are still stored.
+	Cancelled int64
+
+	// Enqueued is the total number of stored jobs in all states.
+	Enqueued int64
+
+	// Failed is the number of failed attempts since the queue was created.
+	Failed int64
+
+	// OldestPendingAt is when the job at the front of the queue was enqueued. It is not set if there are no pending
+	// jobs.
+	OldestPendingAt time.Time
+
+	// MaxDepth is the queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there
+	// is no limit.
+	MaxDepth int
+
+	// InPerSecond is the number of jobs enqueued per second, over about the last 10 seconds.
+	InPerSecond float64
+
+	// OutPerSecond is the number of attempts started per second, over about the last 10 seconds.
+	OutPerSecond float64
+
+	// Workers is the number of workers that are waiting for the queue's jobs or have fetched from it within the
+	// last minute.
+	Workers int
+
+	// Why is why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue.
+	Why *WaitReason
+
+	// MaxGroupDepth is the maximum number of unfinished jobs in each group. It is 0 if there is no limit.
+	MaxGroupDepth int
+
+	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
+	Ageing time.Duration
+
+	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
+	Retention *Retention
+
+	// TextIndex is true if the words in the queue's payloads are indexed for search.
+	TextIndex bool
+
+	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
+	UnfinishedBytes int64
+
+	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
+	FinishedBytes int64
+}
+
+func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Paused = message.GetPaused()
+	value.MaxConcurrency = int(message.GetMaxConcurrency())
+	value.RateLimit = int(message.GetRateLimit())
+	value.RateWindow = time.Duration(message.GetRateWindowMs()) * time.Millisecond
+	value.CreatedAt = timeOf(message.GetCreatedAt())
+	value.Pending = message.GetPending()
+	value.Active = message.GetActive()
+	value.Held = message.GetHeld()
+	value.Completed = message.GetCompleted()
+	value.Dead = message.GetDead()
+	value.Scheduled = message.GetScheduled()
+	value.Retrying = message.GetRetrying()
+	value.Cancelled = message.GetCancelled()
+	value.Enqueued = message.GetEnqueued()
+	value.Failed = message.GetFailed()
+	value.OldestPendingAt = timeOf(message.GetOldestPendingAt())
+	value.MaxDepth = int(message.GetMaxDepth())
+	value.InPerSecond = message.GetInPerSecond()
+	value.OutPerSecond = message.GetOutPerSecond()
+	value.Workers = int(message.GetWorkers())
+	value.Why = decodeIfSet(message.GetWhy(), decodeWaitReason)
+	value.MaxGroupDepth = int(message.GetMaxGroupDepth())
+	value.Ageing = time.Duration(message.GetAgeingMs()) * time.Millisecond
+	value.Retention = decodeIfSet(message.GetRetention(), decodeRetention)
+	value.TextIndex = message.GetTextIndex()
+	value.UnfinishedBytes = message.GetUnfinishedBytes()
+	value.FinishedBytes = message.GetFinishedBytes()
+	return value
+}
+
+// Retention is how long finished jobs are kept. The server's default applies to each duration that is not set.
+type Retention struct {
+	// Completed is how long completed jobs are kept.
+	Completed *time.Duration
+
+	// Dead is how long dead jobs are kept.
+	Dead *time.Duration
+
+	// Cancelled is how long cancelled jobs are kept.
+	Cancelled *time.Duration
+
+	// MaxBytes is the most disk space that finished jobs may use, in bytes. It is 0 if there is no limit.
+	MaxBytes int64
+}
+
+func decodeRetention(message *corvov1.Retention) (value Retention) {
+	if message == nil {
+		return value
+	}
+	value.Completed = mapPointer(message.CompletedMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
+	value.MaxBytes = message.GetMaxBytes()
+	return value
+}
+
 // ClusterStatus is the health of a cluster, as one of its nodes sees it.
 type ClusterStatus struct {
 	// `cluster` if the server has one shard, or `multi-raft` if it has several.
@@ -3626,6 +3780,10 @@ type ClusterStatus struct {
 	// DiskUsage is what uses the space in this node's data directory, for all shards together. It is returned only
 	// if you have access to all queues in the `default` namespace.
 	DiskUsage *DiskUsage
+
+	// DefaultRetention is this node's retention flags. The durations apply to queues that do not set their own, and
+	// `max_bytes` limits the finished jobs of all queues together.
+	DefaultRetention *Retention
 }
 
 func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value ClusterStatus) {
@@ -3663,6 +3821,7 @@ func decodeClusterStatus(message *corvov1.GetClusterStatusResponse) (value Clust
 	value.BackupAt = timeOf(message.GetBackupAt())
 	value.EngineLevel = int(message.GetEngineLevel())
 	value.DiskUsage = decodeIfSet(message.GetDiskUsage(), decodeDiskUsage)
+	value.DefaultRetention = decodeIfSet(message.GetDefaultRetention(), decodeRetention)
 	return value
 }
 
@@ -3907,7 +4066,9 @@ func decodeShardStatus(message *corvov1.ShardStatus) (value ShardStatus) {
 	return value
 }
 
-// DiskUsage is what uses the space in a node's data directory. All sizes are in bytes.
+// DiskUsage is what uses the space in a node's data directory. All sizes are in bytes, and count the space that
+// files really take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be
+// 10 seconds old.
 type DiskUsage struct {
 	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
 	UnfinishedBytes int64
@@ -3921,7 +4082,7 @@ type DiskUsage struct {
 	// LogBytes is the Raft log.
 	LogBytes int64
 
-	// SnapshotBytes is the snapshots.
+	// SnapshotBytes is the snapshots, which contain the unfinished jobs without their large values.
 	SnapshotBytes int64
 
 	// SearchIndexBytes is the search index.
@@ -4289,159 +4450,6 @@ func decodeLimitKeys(message *corvov1.ListLimitKeysResponse) (value LimitKeys) {
 	}
 	value.Keys = mapList(message.GetKeys(), func(item *corvov1.LimitKey) LimitKeyInfo { return decodeLimitKeyInfo(item) })
 	value.Sampled = message.GetSampled()
-	return value
-}
-
-// QueueInfo is a queue with its settings and job counts.
-type QueueInfo struct {
-	// Name is the name of the queue.
-	Name string
-
-	// Paused is true if the queue is paused, so that workers receive no jobs from it.
-	Paused bool
-
-	// MaxConcurrency is the queue's concurrency limit, which is the most jobs that can run at once. It is 0 if
-	// there is no limit.
-	MaxConcurrency int
-
-	// RateLimit is the queue's rate limit, which is the most jobs that can start within `RateWindow`. It is 0 if
-	// there is no limit.
-	RateLimit int
-
-	// RateWindow is the length of the rate limit's sliding window.
-	RateWindow time.Duration
-
-	// CreatedAt is when the queue was first used.
-	CreatedAt time.Time
-
-	// Pending is the number of jobs that are waiting for a worker.
-	Pending int64
-
-	// Active is the number of jobs that are running.
-	Active int64
-
-	// Held is the number of jobs that are held for approval.
-	Held int64
-
-	// Completed is the number of completed jobs that are still stored.
-	Completed int64
-
-	// Dead is the number of dead jobs that are still stored.
-	Dead int64
-
-	// Scheduled is the number of jobs that are waiting for their scheduled time.
-	Scheduled int64
-
-	// Retrying is the number of jobs that are waiting to be retried.
-	Retrying int64
-
-	// Cancelled is the number of cancelled jobs that are still stored.
-	Cancelled int64
-
-	// Enqueued is the total number of stored jobs in all states.
-	Enqueued int64
-
-	// Failed is the number of failed attempts since the queue was created.
-	Failed int64
-
-	// OldestPendingAt is when the job at the front of the queue was enqueued. It is not set if there are no pending
-	// jobs.
-	OldestPendingAt time.Time
-
-	// MaxDepth is the queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there
-	// is no limit.
-	MaxDepth int
-
-	// InPerSecond is the number of jobs enqueued per second, over about the last 10 seconds.
-	InPerSecond float64
-
-	// OutPerSecond is the number of attempts started per second, over about the last 10 seconds.
-	OutPerSecond float64
-
-	// Workers is the number of workers that are waiting for the queue's jobs or have fetched from it within the
-	// last minute.
-	Workers int
-
-	// Why is why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue.
-	Why *WaitReason
-
-	// MaxGroupDepth is the maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-	MaxGroupDepth int
-
-	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
-	Ageing time.Duration
-
-	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
-	Retention *Retention
-
-	// TextIndex is true if the words in the queue's payloads are indexed for search.
-	TextIndex bool
-
-	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
-	UnfinishedBytes int64
-
-	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
-	FinishedBytes int64
-}
-
-func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Paused = message.GetPaused()
-	value.MaxConcurrency = int(message.GetMaxConcurrency())
-	value.RateLimit = int(message.GetRateLimit())
-	value.RateWindow = time.Duration(message.GetRateWindowMs()) * time.Millisecond
-	value.CreatedAt = timeOf(message.GetCreatedAt())
-	value.Pending = message.GetPending()
-	value.Active = message.GetActive()
-	value.Held = message.GetHeld()
-	value.Completed = message.GetCompleted()
-	value.Dead = message.GetDead()
-	value.Scheduled = message.GetScheduled()
-	value.Retrying = message.GetRetrying()
-	value.Cancelled = message.GetCancelled()
-	value.Enqueued = message.GetEnqueued()
-	value.Failed = message.GetFailed()
-	value.OldestPendingAt = timeOf(message.GetOldestPendingAt())
-	value.MaxDepth = int(message.GetMaxDepth())
-	value.InPerSecond = message.GetInPerSecond()
-	value.OutPerSecond = message.GetOutPerSecond()
-	value.Workers = int(message.GetWorkers())
-	value.Why = decodeIfSet(message.GetWhy(), decodeWaitReason)
-	value.MaxGroupDepth = int(message.GetMaxGroupDepth())
-	value.Ageing = time.Duration(message.GetAgeingMs()) * time.Millisecond
-	value.Retention = decodeIfSet(message.GetRetention(), decodeRetention)
-	value.TextIndex = message.GetTextIndex()
-	value.UnfinishedBytes = message.GetUnfinishedBytes()
-	value.FinishedBytes = message.GetFinishedBytes()
-	return value
-}
-
-// Retention is how long finished jobs are kept. The server's default applies to each duration that is not set.
-type Retention struct {
-	// Completed is how long completed jobs are kept.
-	Completed *time.Duration
-
-	// Dead is how long dead jobs are kept.
-	Dead *time.Duration
-
-	// Cancelled is how long cancelled jobs are kept.
-	Cancelled *time.Duration
-
-	// MaxBytes is the most disk space that finished jobs may use, in bytes. It is 0 if there is no limit.
-	MaxBytes int64
-}
-
-func decodeRetention(message *corvov1.Retention) (value Retention) {
-	if message == nil {
-		return value
-	}
-	value.Completed = mapPointer(message.CompletedMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
-	value.MaxBytes = message.GetMaxBytes()
 	return value
 }
 

@@ -25,9 +25,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { exactJson } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, QueueInfo, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, PauseQueueOptions, SetThrottleOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, SetThrottleOptions, ListEventsOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeQueueInfo, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1346,7 +1346,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Permanently deletes a job in any state.
+   * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+   * `--erase-within`, which is one hour by default.
    *
    * @param jobId The ID of the job.
    */
@@ -1371,89 +1372,6 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(explainPb.ExplainService).explainJob(request, call));
     return decodeExplanation(response);
-  }
-
-  /** Returns the health of the cluster, as seen by the node that you are connected to. */
-  async status(options: CallOptions = {}): Promise<ClusterStatus> {
-    checkOptions("status", options, { ...callOptionNames });
-    const request = {
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(clusterPb.ClusterService).getClusterStatus(request, call));
-    return decodeClusterStatus(response);
-  }
-
-  /**
-   * Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
-   *
-   * @returns The workers, most recently seen first.
-   */
-  async workers(options: CallOptions = {}): Promise<WorkerInfo[]> {
-    checkOptions("workers", options, { ...callOptionNames });
-    const request = {
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(clusterPb.ClusterService).listWorkers(request, call));
-    return response.workers.map((item) => decodeWorkerInfo(item));
-  }
-
-  /**
-   * Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-   * with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
-   * restarts. It stays in effect for 7 days, unless you call `resumeWorker` or the worker reports that it is
-   * exiting.
-   *
-   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
-   * any host. It fails with `NOT_FOUND` if there is no such worker.
-   */
-  async quietWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("quietWorker", options, { ...changeOptionNames });
-    const request = {
-      id: convert.checkedType("workerId", workerId, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).quietWorker({ ...request, requestId }, call));
-  }
-
-  /**
-   * Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
-   * learns of the command with its next heartbeat.
-   *
-   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
-   * any host. It fails with `NOT_FOUND` if there is no such worker.
-   */
-  async stopWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("stopWorker", options, { ...changeOptionNames });
-    const request = {
-      id: convert.checkedType("workerId", workerId, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).stopWorker({ ...request, requestId }, call));
-  }
-
-  /**
-   * Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
-   * exited, you must restart it yourself.
-   *
-   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
-   * any host. It fails with `NOT_FOUND` if there is no such worker.
-   */
-  async resumeWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("resumeWorker", options, { ...changeOptionNames });
-    const request = {
-      id: convert.checkedType("workerId", workerId, "string"),
-    };
-    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).resumeWorker({ ...request, requestId }, call));
-  }
-
-  /** Returns a page of stored events, oldest first. */
-  async events(options: ListEventsOptions = {}): Promise<EventPage> {
-    checkOptions("events", options, { ...callOptionNames, after: true, limit: true, queues: true, jobIds: true, types: true });
-    const request = {
-      afterSeq: options.after === undefined ? undefined : BigInt(convert.checkedInteger("after", options.after, 0, 9007199254740991)),
-      limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
-      queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
-      jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
-      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"])),
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
-    return decodeEventPage(response);
   }
 
   /**
@@ -1620,6 +1538,89 @@ export class ClientBase extends WorkCalls {
     await this.caller.change(options, (call, requestId) => this.caller.stub(queuePb.QueueService).removeThrottle({ ...request, requestId }, call));
   }
 
+  /** Returns the health of the cluster, as seen by the node that you are connected to. */
+  async status(options: CallOptions = {}): Promise<ClusterStatus> {
+    checkOptions("status", options, { ...callOptionNames });
+    const request = {
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(clusterPb.ClusterService).getClusterStatus(request, call));
+    return decodeClusterStatus(response);
+  }
+
+  /**
+   * Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
+   *
+   * @returns The workers, most recently seen first.
+   */
+  async workers(options: CallOptions = {}): Promise<WorkerInfo[]> {
+    checkOptions("workers", options, { ...callOptionNames });
+    const request = {
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(clusterPb.ClusterService).listWorkers(request, call));
+    return response.workers.map((item) => decodeWorkerInfo(item));
+  }
+
+  /**
+   * Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
+   * with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+   * restarts. It stays in effect for 7 days, unless you call `resumeWorker` or the worker reports that it is
+   * exiting.
+   *
+   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
+   * any host. It fails with `NOT_FOUND` if there is no such worker.
+   */
+  async quietWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("quietWorker", options, { ...changeOptionNames });
+    const request = {
+      id: convert.checkedType("workerId", workerId, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).quietWorker({ ...request, requestId }, call));
+  }
+
+  /**
+   * Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
+   * learns of the command with its next heartbeat.
+   *
+   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
+   * any host. It fails with `NOT_FOUND` if there is no such worker.
+   */
+  async stopWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("stopWorker", options, { ...changeOptionNames });
+    const request = {
+      id: convert.checkedType("workerId", workerId, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).stopWorker({ ...request, requestId }, call));
+  }
+
+  /**
+   * Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
+   * exited, you must restart it yourself.
+   *
+   * @param workerId The ID of the worker. The request applies to every worker with this ID in your namespace, on
+   * any host. It fails with `NOT_FOUND` if there is no such worker.
+   */
+  async resumeWorker(workerId: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("resumeWorker", options, { ...changeOptionNames });
+    const request = {
+      id: convert.checkedType("workerId", workerId, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).resumeWorker({ ...request, requestId }, call));
+  }
+
+  /** Returns a page of stored events, oldest first. */
+  async events(options: ListEventsOptions = {}): Promise<EventPage> {
+    checkOptions("events", options, { ...callOptionNames, after: true, limit: true, queues: true, jobIds: true, types: true });
+    const request = {
+      afterSeq: options.after === undefined ? undefined : BigInt(convert.checkedInteger("after", options.after, 0, 9007199254740991)),
+      limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
+      queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
+      jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
+      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"])),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
+    return decodeEventPage(response);
+  }
+
   /**
    * Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
    * times the share of a group with the default weight of 1. The change also applies to jobs that are already
@@ -1714,12 +1715,12 @@ export class ClientBase extends WorkCalls {
    * stay as they are. The change also applies to jobs that have already finished, so a shorter retention deletes
    * jobs.
    *
-   * @param name The name of the queue.
+   * @param queue The name of the queue.
    */
-  async setRetention(name: string, options: SetRetentionOptions = {}): Promise<void> {
+  async setRetention(queue: string, options: SetRetentionOptions = {}): Promise<void> {
     checkOptions("setRetention", options, { ...changeOptionNames, completedMs: true, deadMs: true, cancelledMs: true, maxBytes: true });
     const request = {
-      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+      name: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
       completedMs: options.completedMs === undefined ? undefined : BigInt(convert.checkedInteger("completedMs", options.completedMs, 0, 3162240000000)),
       deadMs: options.deadMs === undefined ? undefined : BigInt(convert.checkedInteger("deadMs", options.deadMs, 0, 3162240000000)),
       cancelledMs: options.cancelledMs === undefined ? undefined : BigInt(convert.checkedInteger("cancelledMs", options.cancelledMs, 0, 3162240000000)),
@@ -1732,12 +1733,12 @@ export class ClientBase extends WorkCalls {
    * Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
    * older than those defaults are deleted.
    *
-   * @param name The name of the queue.
+   * @param queue The name of the queue.
    */
-  async removeRetention(name: string, options: ChangeOptions = {}): Promise<void> {
+  async removeRetention(queue: string, options: ChangeOptions = {}): Promise<void> {
     checkOptions("removeRetention", options, { ...changeOptionNames });
     const request = {
-      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+      name: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).removeRetention({ ...request, requestId }, call));
   }
@@ -1747,15 +1748,15 @@ export class ClientBase extends WorkCalls {
    * for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and
    * disk space.
    *
-   * @param name The name of the queue.
+   * @param queue The name of the queue.
    *
    * @param enabled Whether to index the words in the queue's payloads. Existing jobs are indexed in the
    * background.
    */
-  async setTextIndex(name: string, enabled: boolean, options: ChangeOptions = {}): Promise<void> {
+  async setTextIndex(queue: string, enabled: boolean, options: ChangeOptions = {}): Promise<void> {
     checkOptions("setTextIndex", options, { ...changeOptionNames });
     const request = {
-      name: convert.checkedQueue(convert.checkedType("name", name, "string")),
+      name: convert.checkedQueue(convert.checkedType("queue", queue, "string")),
       enabled: convert.checkedType("enabled", enabled, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(storagePb.StorageService).setTextIndex({ ...request, requestId }, call));

@@ -24,7 +24,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, QueueInfo, Retention, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -540,6 +540,48 @@ export function decodeBulkItemOutcome(message: bulkPb.BulkItemOutcome): BulkItem
   };
 }
 
+export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
+  return {
+    name: message.name,
+    paused: message.paused,
+    maxConcurrency: message.maxConcurrency,
+    rateLimit: message.rateLimit,
+    rateWindowMs: message.rateWindowMs,
+    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+    pending: Number(message.pending),
+    active: Number(message.active),
+    held: Number(message.held),
+    completed: Number(message.completed),
+    dead: Number(message.dead),
+    scheduled: Number(message.scheduled),
+    retrying: Number(message.retrying),
+    cancelled: Number(message.cancelled),
+    enqueued: Number(message.enqueued),
+    failed: Number(message.failed),
+    oldestPendingAt: message.oldestPendingAt === undefined ? undefined : timestampDate(message.oldestPendingAt),
+    maxDepth: message.maxDepth,
+    inPerSecond: message.inPerSecond,
+    outPerSecond: message.outPerSecond,
+    workers: message.workers,
+    why: message.why === undefined ? undefined : decodeWaitReason(message.why),
+    maxGroupDepth: message.maxGroupDepth,
+    ageingMs: Number(message.ageingMs),
+    retention: message.retention === undefined ? undefined : decodeRetention(message.retention),
+    textIndex: message.textIndex,
+    unfinishedBytes: Number(message.unfinishedBytes),
+    finishedBytes: Number(message.finishedBytes),
+  };
+}
+
+export function decodeRetention(message: queuePb.Retention): Retention {
+  return {
+    completedMs: message.completedMs === undefined ? undefined : Number(message.completedMs),
+    deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
+    cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
+    maxBytes: Number(message.maxBytes),
+  };
+}
+
 export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse): ClusterStatus {
   return {
     mode: message.mode,
@@ -573,6 +615,7 @@ export function decodeClusterStatus(message: clusterPb.GetClusterStatusResponse)
     backupAt: message.backupAt === undefined ? undefined : timestampDate(message.backupAt),
     engineLevel: message.engineLevel,
     diskUsage: message.diskUsage === undefined ? undefined : decodeDiskUsage(message.diskUsage),
+    defaultRetention: message.defaultRetention === undefined ? undefined : decodeRetention(message.defaultRetention),
   };
 }
 
@@ -759,48 +802,6 @@ export function decodeLimitKeys(message: limitPb.ListLimitKeysResponse): LimitKe
   return {
     keys: message.keys.map((item) => decodeLimitKeyInfo(item)),
     sampled: message.sampled,
-  };
-}
-
-export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
-  return {
-    name: message.name,
-    paused: message.paused,
-    maxConcurrency: message.maxConcurrency,
-    rateLimit: message.rateLimit,
-    rateWindowMs: message.rateWindowMs,
-    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
-    pending: Number(message.pending),
-    active: Number(message.active),
-    held: Number(message.held),
-    completed: Number(message.completed),
-    dead: Number(message.dead),
-    scheduled: Number(message.scheduled),
-    retrying: Number(message.retrying),
-    cancelled: Number(message.cancelled),
-    enqueued: Number(message.enqueued),
-    failed: Number(message.failed),
-    oldestPendingAt: message.oldestPendingAt === undefined ? undefined : timestampDate(message.oldestPendingAt),
-    maxDepth: message.maxDepth,
-    inPerSecond: message.inPerSecond,
-    outPerSecond: message.outPerSecond,
-    workers: message.workers,
-    why: message.why === undefined ? undefined : decodeWaitReason(message.why),
-    maxGroupDepth: message.maxGroupDepth,
-    ageingMs: Number(message.ageingMs),
-    retention: message.retention === undefined ? undefined : decodeRetention(message.retention),
-    textIndex: message.textIndex,
-    unfinishedBytes: Number(message.unfinishedBytes),
-    finishedBytes: Number(message.finishedBytes),
-  };
-}
-
-export function decodeRetention(message: queuePb.Retention): Retention {
-  return {
-    completedMs: message.completedMs === undefined ? undefined : Number(message.completedMs),
-    deadMs: message.deadMs === undefined ? undefined : Number(message.deadMs),
-    cancelledMs: message.cancelledMs === undefined ? undefined : Number(message.cancelledMs),
-    maxBytes: Number(message.maxBytes),
   };
 }
 

@@ -1013,6 +1013,81 @@ export interface BulkItemOutcome {
   outcome: string;
 }
 
+/** A queue with its settings and job counts. */
+export interface QueueInfo {
+  /** The name of the queue. */
+  name: string;
+  /** True if the queue is paused, so that workers receive no jobs from it. */
+  paused: boolean;
+  /** The queue's concurrency limit, which is the most jobs that can run at once. It is 0 if there is no limit. */
+  maxConcurrency: number;
+  /**
+   * The queue's rate limit, which is the most jobs that can start within `rateWindowMs`. It is 0 if there is no
+   * limit.
+   */
+  rateLimit: number;
+  /** The length of the rate limit's sliding window, in milliseconds. */
+  rateWindowMs: number;
+  /** When the queue was first used. */
+  createdAt: Date | undefined;
+  /** The number of jobs that are waiting for a worker. */
+  pending: number;
+  /** The number of jobs that are running. */
+  active: number;
+  /** The number of jobs that are held for approval. */
+  held: number;
+  /** The number of completed jobs that are still stored. */
+  completed: number;
+  /** The number of dead jobs that are still stored. */
+  dead: number;
+  /** The number of jobs that are waiting for their scheduled time. */
+  scheduled: number;
+  /** The number of jobs that are waiting to be retried. */
+  retrying: number;
+  /** The number of cancelled jobs that are still stored. */
+  cancelled: number;
+  /** The total number of stored jobs in all states. */
+  enqueued: number;
+  /** The number of failed attempts since the queue was created. */
+  failed: number;
+  /** When the job at the front of the queue was enqueued. It is not set if there are no pending jobs. */
+  oldestPendingAt: Date | undefined;
+  /** The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there is no limit. */
+  maxDepth: number;
+  /** The number of jobs enqueued per second, over about the last 10 seconds. */
+  inPerSecond: number;
+  /** The number of attempts started per second, over about the last 10 seconds. */
+  outPerSecond: number;
+  /** The number of workers that are waiting for the queue's jobs or have fetched from it within the last minute. */
+  workers: number;
+  /** Why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue. */
+  why: WaitReason | undefined;
+  /** The maximum number of unfinished jobs in each group. It is 0 if there is no limit. */
+  maxGroupDepth: number;
+  /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
+  ageingMs: number;
+  /** The queue's own retention settings. It is not set if the server's defaults apply. */
+  retention: Retention | undefined;
+  /** True if the words in the queue's payloads are indexed for search. */
+  textIndex: boolean;
+  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
+  unfinishedBytes: number;
+  /** The disk space that finished jobs use on each node, in bytes. */
+  finishedBytes: number;
+}
+
+/** How long finished jobs are kept. The server's default applies to each duration that is not set. */
+export interface Retention {
+  /** How long completed jobs are kept, in milliseconds. */
+  completedMs: number | undefined;
+  /** How long dead jobs are kept, in milliseconds. */
+  deadMs: number | undefined;
+  /** How long cancelled jobs are kept, in milliseconds. */
+  cancelledMs: number | undefined;
+  /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
+  maxBytes: number;
+}
+
 /** The health of a cluster, as one of its nodes sees it. */
 export interface ClusterStatus {
   /** `cluster` if the server has one shard, or `multi-raft` if it has several. */
@@ -1102,6 +1177,11 @@ export interface ClusterStatus {
    * access to all queues in the `default` namespace.
    */
   diskUsage: DiskUsage | undefined;
+  /**
+   * This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits
+   * the finished jobs of all queues together.
+   */
+  defaultRetention: Retention | undefined;
 }
 
 /** Details of the snapshots on a node's disk. */
@@ -1238,7 +1318,11 @@ export interface ShardStatus {
   namespaces: string[];
 }
 
-/** What uses the space in a node's data directory. All sizes are in bytes. */
+/**
+ * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
+ * take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
+ * old.
+ */
 export interface DiskUsage {
   /** The large payloads, checkpoints and results of unfinished jobs. */
   unfinishedBytes: number;
@@ -1248,7 +1332,7 @@ export interface DiskUsage {
   reclaimableBytes: number;
   /** The Raft log. */
   logBytes: number;
-  /** The snapshots. */
+  /** The snapshots, which contain the unfinished jobs without their large values. */
   snapshotBytes: number;
   /** The search index. */
   searchIndexBytes: number;
@@ -1454,81 +1538,6 @@ export interface LimitKeys {
   keys: LimitKeyInfo[];
   /** True if the limit has so many keys that only some of them were ranked. */
   sampled: boolean;
-}
-
-/** A queue with its settings and job counts. */
-export interface QueueInfo {
-  /** The name of the queue. */
-  name: string;
-  /** True if the queue is paused, so that workers receive no jobs from it. */
-  paused: boolean;
-  /** The queue's concurrency limit, which is the most jobs that can run at once. It is 0 if there is no limit. */
-  maxConcurrency: number;
-  /**
-   * The queue's rate limit, which is the most jobs that can start within `rateWindowMs`. It is 0 if there is no
-   * limit.
-   */
-  rateLimit: number;
-  /** The length of the rate limit's sliding window, in milliseconds. */
-  rateWindowMs: number;
-  /** When the queue was first used. */
-  createdAt: Date | undefined;
-  /** The number of jobs that are waiting for a worker. */
-  pending: number;
-  /** The number of jobs that are running. */
-  active: number;
-  /** The number of jobs that are held for approval. */
-  held: number;
-  /** The number of completed jobs that are still stored. */
-  completed: number;
-  /** The number of dead jobs that are still stored. */
-  dead: number;
-  /** The number of jobs that are waiting for their scheduled time. */
-  scheduled: number;
-  /** The number of jobs that are waiting to be retried. */
-  retrying: number;
-  /** The number of cancelled jobs that are still stored. */
-  cancelled: number;
-  /** The total number of stored jobs in all states. */
-  enqueued: number;
-  /** The number of failed attempts since the queue was created. */
-  failed: number;
-  /** When the job at the front of the queue was enqueued. It is not set if there are no pending jobs. */
-  oldestPendingAt: Date | undefined;
-  /** The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is 0 if there is no limit. */
-  maxDepth: number;
-  /** The number of jobs enqueued per second, over about the last 10 seconds. */
-  inPerSecond: number;
-  /** The number of attempts started per second, over about the last 10 seconds. */
-  outPerSecond: number;
-  /** The number of workers that are waiting for the queue's jobs or have fetched from it within the last minute. */
-  workers: number;
-  /** Why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue. */
-  why: WaitReason | undefined;
-  /** The maximum number of unfinished jobs in each group. It is 0 if there is no limit. */
-  maxGroupDepth: number;
-  /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
-  ageingMs: number;
-  /** The queue's own retention settings. It is not set if the server's defaults apply. */
-  retention: Retention | undefined;
-  /** True if the words in the queue's payloads are indexed for search. */
-  textIndex: boolean;
-  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
-  unfinishedBytes: number;
-  /** The disk space that finished jobs use on each node, in bytes. */
-  finishedBytes: number;
-}
-
-/** How long finished jobs are kept. The server's default applies to each duration that is not set. */
-export interface Retention {
-  /** How long completed jobs are kept, in milliseconds. */
-  completedMs: number | undefined;
-  /** How long dead jobs are kept, in milliseconds. */
-  deadMs: number | undefined;
-  /** How long cancelled jobs are kept, in milliseconds. */
-  cancelledMs: number | undefined;
-  /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
-  maxBytes: number;
 }
 
 /** The activity during one minute. */
@@ -2165,6 +2174,23 @@ export interface RejectJobOptions extends ChangeOptions {
   note?: string;
 }
 
+/** The options of `client.pauseQueue`. */
+export interface PauseQueueOptions extends ChangeOptions {
+  /**
+   * An explanation of why you are pausing the queue. It is recorded in the audit log, and its first 256 bytes
+   * appear as the reason in the `queue_paused` event. The maximum length is 4,096 characters.
+   */
+  note?: string;
+}
+
+/** The options of `client.setThrottle`. */
+export interface SetThrottleOptions extends ChangeOptions {
+  /** The maximum number of jobs that can start within one window. The largest allowed value is 1,000,000. */
+  rate: number;
+  /** The length of the rate limit's sliding window, in milliseconds. The longest allowed duration is 24 hours. */
+  windowMs: number;
+}
+
 /** The options of `client.events`. */
 export interface ListEventsOptions extends CallOptions {
   /**
@@ -2189,23 +2215,6 @@ export interface ListEventsOptions extends CallOptions {
    * can have at most 100 items.
    */
   types?: readonly string[];
-}
-
-/** The options of `client.pauseQueue`. */
-export interface PauseQueueOptions extends ChangeOptions {
-  /**
-   * An explanation of why you are pausing the queue. It is recorded in the audit log, and its first 256 bytes
-   * appear as the reason in the `queue_paused` event. The maximum length is 4,096 characters.
-   */
-  note?: string;
-}
-
-/** The options of `client.setThrottle`. */
-export interface SetThrottleOptions extends ChangeOptions {
-  /** The maximum number of jobs that can start within one window. The largest allowed value is 1,000,000. */
-  rate: number;
-  /** The length of the rate limit's sliding window, in milliseconds. The longest allowed duration is 24 hours. */
-  windowMs: number;
 }
 
 /** The options of `client.setGroupWeight`. */

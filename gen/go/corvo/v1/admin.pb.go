@@ -518,7 +518,8 @@ func (x *ImportJobsResponse) GetWarnings() []string {
 type PurgeJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example `24h`. Use `0s`
-	// to delete all finished jobs. The default is the server's `--retention` setting.
+	// to delete all finished jobs. The age applies whatever a queue's own retention is. By default, only jobs whose
+	// retention has expired are deleted.
 	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.

@@ -148,6 +148,9 @@ type GetClusterStatusResponse struct {
 	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
 	// to all queues in the `default` namespace.
 	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
+	// This node's retention flags. The durations apply to queues that do not set their own, and `max_bytes` limits the
+	// finished jobs of all queues together.
+	DefaultRetention *Retention `protobuf:"bytes,32,opt,name=default_retention,json=defaultRetention,proto3" json:"default_retention,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -401,6 +404,13 @@ func (x *GetClusterStatusResponse) GetDiskUsage() *DiskUsage {
 	return nil
 }
 
+func (x *GetClusterStatusResponse) GetDefaultRetention() *Retention {
+	if x != nil {
+		return x.DefaultRetention
+	}
+	return nil
+}
+
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
@@ -617,7 +627,8 @@ func (x *LeaderChange) GetGapMs() int64 {
 	return 0
 }
 
-// What uses the space in a node's data directory. All sizes are in bytes.
+// What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take, as
+// `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds old.
 type DiskUsage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The large payloads, checkpoints and results of unfinished jobs.
@@ -628,7 +639,7 @@ type DiskUsage struct {
 	ReclaimableBytes int64 `protobuf:"varint,3,opt,name=reclaimable_bytes,json=reclaimableBytes,proto3" json:"reclaimable_bytes,omitempty"`
 	// The Raft log.
 	LogBytes int64 `protobuf:"varint,4,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
-	// The snapshots.
+	// The snapshots, which contain the unfinished jobs without their large values.
 	SnapshotBytes int64 `protobuf:"varint,5,opt,name=snapshot_bytes,json=snapshotBytes,proto3" json:"snapshot_bytes,omitempty"`
 	// The search index.
 	SearchIndexBytes int64 `protobuf:"varint,6,opt,name=search_index_bytes,json=searchIndexBytes,proto3" json:"search_index_bytes,omitempty"`
@@ -2146,9 +2157,9 @@ var File_corvo_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
+	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x14corvo/v1/queue.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa9\v\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xeb\v\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -2187,7 +2198,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12!\n" +
 	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x122\n" +
 	"\n" +
-	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12$\n" +
+	"disk_usage\x18\x1f \x01(\v2\x13.corvo.v1.DiskUsageR\tdiskUsage\x12@\n" +
+	"\x11default_retention\x18  \x01(\v2\x13.corvo.v1.RetentionR\x10defaultRetention\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xed\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
@@ -2396,6 +2408,7 @@ var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*ResumeWorkerRequest)(nil),        // 21: corvo.v1.ResumeWorkerRequest
 	(*ResumeWorkerResponse)(nil),       // 22: corvo.v1.ResumeWorkerResponse
 	(*timestamppb.Timestamp)(nil),      // 23: google.protobuf.Timestamp
+	(*Retention)(nil),                  // 24: corvo.v1.Retention
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
@@ -2406,31 +2419,32 @@ var file_corvo_v1_cluster_proto_depIdxs = []int32{
 	23, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
 	23, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
 	4,  // 7: corvo.v1.GetClusterStatusResponse.disk_usage:type_name -> corvo.v1.DiskUsage
-	23, // 8: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
-	23, // 9: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
-	23, // 10: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
-	16, // 11: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 12: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	8,  // 13: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	10, // 14: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	12, // 15: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	14, // 16: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	17, // 17: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	19, // 18: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	21, // 19: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 20: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	9,  // 21: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	11, // 22: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	13, // 23: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	15, // 24: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	18, // 25: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	20, // 26: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	22, // 27: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	20, // [20:28] is the sub-list for method output_type
-	12, // [12:20] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	24, // 8: corvo.v1.GetClusterStatusResponse.default_retention:type_name -> corvo.v1.Retention
+	23, // 9: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	23, // 10: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	23, // 11: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	16, // 12: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 13: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	8,  // 14: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	10, // 15: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	12, // 16: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	14, // 17: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	17, // 18: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	19, // 19: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	21, // 20: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 21: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	9,  // 22: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	11, // 23: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	13, // 24: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	15, // 25: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	18, // 26: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	20, // 27: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	22, // 28: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	21, // [21:29] is the sub-list for method output_type
+	13, // [13:21] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -2438,6 +2452,7 @@ func file_corvo_v1_cluster_proto_init() {
 	if File_corvo_v1_cluster_proto != nil {
 		return
 	}
+	file_corvo_v1_queue_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

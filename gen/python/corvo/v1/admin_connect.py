@@ -79,9 +79,8 @@ class AdminService(Protocol):
     async def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
         Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-        first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-        with `INVALID_VALUE`.
+        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+        request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -325,9 +324,8 @@ class AdminServiceClient(ConnectClient):
     ) -> PurgeJobsResponse:
         """
         Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-        first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-        with `INVALID_VALUE`.
+        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+        request fails with `INVALID_VALUE`.
         """
         return await self.execute_unary(
             request=request,
@@ -411,9 +409,8 @@ class AdminServiceSync(Protocol):
     def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
         Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-        first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-        with `INVALID_VALUE`.
+        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+        request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -655,9 +652,8 @@ class AdminServiceClientSync(ConnectClientSync):
     ) -> PurgeJobsResponse:
         """
         Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-        first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-        with `INVALID_VALUE`.
+        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+        request fails with `INVALID_VALUE`.
         """
         return self.execute_unary(
             request=request,

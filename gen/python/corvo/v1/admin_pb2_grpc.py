@@ -113,9 +113,8 @@ class AdminServiceServicer:
 
     def PurgeJobs(self, request, context):
         """Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-        first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-        with `INVALID_VALUE`.
+        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+        request fails with `INVALID_VALUE`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

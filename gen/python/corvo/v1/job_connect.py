@@ -111,7 +111,8 @@ class JobService(Protocol):
 
     async def delete_job(self, request: DeleteJobRequest, ctx: RequestContext[DeleteJobRequest, DeleteJobResponse], /) -> DeleteJobResponse:
         """
-        Permanently deletes a job in any state.
+        Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -541,7 +542,8 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DeleteJobResponse:
         """
-        Permanently deletes a job in any state.
+        Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
         """
         return await self.execute_unary(
             request=request,
@@ -631,7 +633,8 @@ class JobServiceSync(Protocol):
 
     def delete_job(self, request: DeleteJobRequest, ctx: RequestContext[DeleteJobRequest, DeleteJobResponse], /) -> DeleteJobResponse:
         """
-        Permanently deletes a job in any state.
+        Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1059,7 +1062,8 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DeleteJobResponse:
         """
-        Permanently deletes a job in any state.
+        Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
         """
         return self.execute_unary(
             request=request,

@@ -177,7 +177,8 @@ class JobServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteJob(self, request, context):
-        """Permanently deletes a job in any state.
+        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -2,7 +2,7 @@
 
 export const methods = {
   purgeJobs: {"routes":[{"verb":"POST","path":"/api/v1/admin/purge","hasBody":true}],"hasDryRun":true,"fields":[
-    {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","The default is the server's --retention setting."]},
+    {"name":"older_than","kind":"text","help":["Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example 24h.","Use 0s to delete all finished jobs.","The age applies whatever a queue's own retention is.","By default, only jobs whose retention has expired are deleted."]},
   ]},
   listIterations: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/iterations","hasBody":false}],"isRead":true,"rowsField":"iterations","fields":[
     {"name":"job_id","kind":"text","help":["The ID of the job."]},
@@ -410,6 +410,45 @@ export const methods = {
   cancelBulkTask: {"routes":[{"verb":"POST","path":"/api/v1/bulk/{id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the background task."]},
   ]},
+  listQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues","hasBody":false}],"isRead":true,"fields":[
+    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
+  ]},
+  getQueue: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}","hasBody":false}],"isRead":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
+  ]},
+  pauseQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"note","kind":"text","help":["An explanation of why you are pausing the queue.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the queue_paused event."]},
+  ]},
+  resumeQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  drainQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/drain","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
+  setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"max","kind":"integer","max":1000000,"help":["The maximum number of the queue's jobs that can run at once.","Pass 0 to remove the limit."]},
+  ]},
+  setDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"max","kind":"integer","max":1000000000,"help":["The maximum number of pending, scheduled and retrying jobs in the queue.","Pass 0 to remove the limit."]},
+  ]},
+  setThrottle: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/throttle","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+    {"name":"rate","kind":"integer","min":1,"max":1000000,"help":["The maximum number of jobs that can start within one window."]},
+    {"name":"window_ms","kind":"milliseconds","min":1,"max":86400000,"help":["The length of the rate limit's sliding window."]},
+  ]},
+  removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
+  ]},
   getClusterStatus: {"routes":[{"verb":"GET","path":"/api/v1/cluster/status","hasBody":false}],"isRead":true,"rowsField":"nodes","fields":[
   ]},
   joinCluster: {"routes":[{"verb":"POST","path":"/api/v1/cluster/join","hasBody":true}],"fields":[
@@ -488,45 +527,6 @@ export const methods = {
     {"name":"name","kind":"text","required":true,"help":["The name of the limit."]},
     {"name":"key","kind":"text","optional":true,"help":["Shows only this key, even if it is not in use."]},
     {"name":"limit","kind":"integer","min":0,"max":1000,"help":["The maximum number of keys to return, from 1 to 1,000.","The default is 100."]},
-  ]},
-  listQueues: {"routes":[{"verb":"GET","path":"/api/v1/queues","hasBody":false}],"isRead":true,"fields":[
-    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
-  ]},
-  getQueue: {"routes":[{"verb":"GET","path":"/api/v1/queues/{name}","hasBody":false}],"isRead":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"trend","kind":"bool","help":["Includes the number of pending jobs for each of the last 30 minutes in the response."]},
-  ]},
-  pauseQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/pause","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"note","kind":"text","help":["An explanation of why you are pausing the queue.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the queue_paused event."]},
-  ]},
-  resumeQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/resume","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  drainQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/drain","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  clearQueue: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/clear","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  destroyQueue: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-  ]},
-  setConcurrency: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/concurrency","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"max","kind":"integer","max":1000000,"help":["The maximum number of the queue's jobs that can run at once.","Pass 0 to remove the limit."]},
-  ]},
-  setDepthLimit: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/depth","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"max","kind":"integer","max":1000000000,"help":["The maximum number of pending, scheduled and retrying jobs in the queue.","Pass 0 to remove the limit."]},
-  ]},
-  setThrottle: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/throttle","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"rate","kind":"integer","min":1,"max":1000000,"help":["The maximum number of jobs that can start within one window."]},
-    {"name":"window_ms","kind":"milliseconds","min":1,"max":86400000,"help":["The length of the rate limit's sliding window."]},
-  ]},
-  removeThrottle: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/throttle","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
-    {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
   ]},
   getThroughput: {"routes":[{"verb":"GET","path":"/api/v1/metrics/throughput","hasBody":false}],"isRead":true,"fields":[
   ]},
@@ -710,15 +710,15 @@ export const declaredCommands = [
   {"method":"listBatches","command":"batch list","example":["","--state running -o name"],"summary":"list batches, newest first","columns":"BATCH=id, state, total, pending, succeeded, failed, cancelled, deleted, CALLBACK=callback_queue, CREATED=created_at","empty":"No batches","rowKinds":{"id":"text","state":"text","total":"integer","pending":"integer","succeeded":"integer","failed":"integer","cancelled":"integer","deleted":"integer","callback_queue":"text","callback_payload":"json","callback_job_id":"text","created_at":"time","completed_at":"time"},"resource":"batches","groupSummary":"manage groups of related jobs"},
   {"method":"listBulkTasks","command":"operations","summary":"list the bulk operations from the last 24 hours","note":["To inspect or cancel one operation, use corvo op."],"columns":"OPERATION=id, action, status, DONE={processed}/{total}, CHANGED=affected, STARTED=created_at","empty":"No bulk operations","alias":["ops"],"rowKinds":{"id":"text","status":"text","action":"text","total":"integer","processed":"integer","affected":"integer","errors":"integer","error":"text","created_at":"time","updated_at":"time","finished_at":"time","skipped":"object","move_to_queue":"text","priority":"text","principal":"text","note":"text","spread_ms":"milliseconds"},"resource":"bulk","groupSummary":"apply one action, such as a retry or a deletion, to many jobs"},
   {"method":"listBulkItems","command":"op items <operation=id>","example":["bulk_m3w_1","bulk_m3w_1 --outcome wrong_state"],"summary":"list what a bulk operation did to each job","columns":"JOB=job_id, outcome","empty":"No jobs","rowKinds":{"job_id":"text","outcome":"text"},"resource":"bulk","groupSummary":"apply one action, such as a retry or a deletion, to many jobs"},
+  {"method":"pauseQueue","command":"pause <queue=name>","example":["emails.send","emails.send --note INC-4412"],"summary":"pause a queue, so that workers receive no jobs from it","note":["You can still enqueue jobs, and running jobs finish normally. Use corvo resume to start processing again."],"success":["Queue {name} paused"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"resumeQueue","command":"resume <queue=name>","example":["emails.send"],"summary":"resume a paused or drained queue","success":["Queue {name} resumed"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"setConcurrency","command":"concurrency <queue=name> <max>","example":["emails.send 10","emails.send none"],"summary":"limit how many of a queue's jobs run at once, across all workers","note":["Pass 0 or none to remove the limit. Jobs that are already running are not interrupted."],"success":["Queue {name}: at most {max} active jobs","Queue {name}: no limit on active jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
+  {"method":"setDepthLimit","command":"depth <queue=name> <max>","example":["emails.send 100000","emails.send none"],"summary":"set a queue's maximum size, above which new jobs are rejected","note":["The limit counts waiting jobs. Pass 0 or none to remove it. Jobs that are already in the queue are kept. Retries, and jobs that the server enqueues itself, are never rejected."],"success":["Queue {name}: at most {max} waiting jobs","Queue {name}: no limit on waiting jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
   {"method":"transferLeadership","command":"cluster transfer [name=node_id]","example":["","node-2"],"summary":"make another node the leader, for example before maintenance","note":["If you do not name a node, the most up-to-date follower takes over. A leader also hands over automatically when it receives SIGTERM.","On a sharded server, this command transfers only the leadership of shard 0. The cluster balances the other shards' leaders automatically."],"success":["Node {leader_id} leads"],"name":"{leader_id}","resource":"cluster","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"quietWorker","command":"worker quiet <id>","example":["w-1"],"summary":"stop giving new jobs to a worker, and let it finish its running jobs","note":["The worker gets no new jobs until you run corvo worker resume, the worker exits, or 7 days have passed. Restarting the server does not resume it.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} is quiet and gets no new jobs"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"stopWorker","command":"worker stop <id>","example":["w-1"],"summary":"ask a worker to finish its running jobs and exit","note":["A worker that does not support this command keeps running, but it gets no new jobs.","If the worker's API key is limited to certain queues, this command stays in effect after the worker exits. Run corvo worker resume before you restart it."],"success":["Worker {id} was asked to stop"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"resumeWorker","command":"worker resume <id>","example":["w-1"],"summary":"let a worker fetch jobs again after corvo worker quiet","note":["If the worker has already exited, you must restart it yourself."],"success":["Worker {id} can fetch jobs again"],"resource":"workers","groupSummary":"report on the cluster, adds and removes nodes, and lists and controls workers"},
   {"method":"deleteLimit","command":"limit delete <name>","example":["tenant"],"summary":"delete a limit and the settings of its keys","note":["A limit cannot be deleted while unfinished jobs use it. List those jobs with corvo list --limit-name <name>."],"success":["Limit {name} deleted"],"resource":"limits","groupSummary":"manage limits, such as two jobs at a time per customer or ten calls per second per account"},
-  {"method":"pauseQueue","command":"pause <queue=name>","example":["emails.send","emails.send --note INC-4412"],"summary":"pause a queue, so that workers receive no jobs from it","note":["You can still enqueue jobs, and running jobs finish normally. Use corvo resume to start processing again."],"success":["Queue {name} paused"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"resumeQueue","command":"resume <queue=name>","example":["emails.send"],"summary":"resume a paused or drained queue","success":["Queue {name} resumed"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"setConcurrency","command":"concurrency <queue=name> <max>","example":["emails.send 10","emails.send none"],"summary":"limit how many of a queue's jobs run at once, across all workers","note":["Pass 0 or none to remove the limit. Jobs that are already running are not interrupted."],"success":["Queue {name}: at most {max} active jobs","Queue {name}: no limit on active jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
-  {"method":"setDepthLimit","command":"depth <queue=name> <max>","example":["emails.send 100000","emails.send none"],"summary":"set a queue's maximum size, above which new jobs are rejected","note":["The limit counts waiting jobs. Pass 0 or none to remove it. Jobs that are already in the queue are kept. Retries, and jobs that the server enqueues itself, are never rejected."],"success":["Queue {name}: at most {max} waiting jobs","Queue {name}: no limit on waiting jobs"],"resource":"queues","groupSummary":"inspect, pauses, limits and deletes queues"},
   {"method":"setErrorGroup","command":"error note <group=id> <text=note>","example":["v1:0123456789abcdef 'see INC-4412'"],"summary":"attach a note to an error group; an empty note deletes it","omit":"state","success":["Note saved for group {id}"],"resource":"errors","groupSummary":"provide statistics on queue activity, and groups similar errors"},
   {"method":"createNamespace","command":"namespaces create <name>","example":["globex","globex --shard 0"],"summary":"create a namespace","note":["A namespace stays in its shard permanently, even if you delete and recreate it. Corvo assigns a shard automatically when a namespace gets its first key or job. To choose the shard yourself, create the namespace before you use it."],"success":["Namespace {name} created in shard {shard}","Namespace {name} created"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
   {"method":"deleteNamespace","command":"namespaces delete <name>","example":["acme"],"summary":"remove a namespace from the list, without deleting its jobs or API keys","note":["Its API keys, queues and jobs are not deleted. You cannot delete the default namespace."],"success":["Namespace {name} deleted"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},

@@ -5,9 +5,9 @@ import { JobService } from "./v1/job_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
 import { BulkService } from "./v1/bulk_pb.js";
+import { QueueService } from "./v1/queue_pb.js";
 import { ClusterService } from "./v1/cluster_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
-import { QueueService } from "./v1/queue_pb.js";
 import { StatsService } from "./v1/stats_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
@@ -148,14 +148,6 @@ export const commandTable = [
   { verb: Verb.SET_BUDGET, method: BudgetService.method.setBudget, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_BUDGET, method: BudgetService.method.deleteBudget, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.BULK_CANCEL, method: BulkService.method.cancelBulkTask, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.QUIET_WORKER, method: ClusterService.method.quietWorker, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.STOP_WORKER, method: ClusterService.method.stopWorker, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.RESUME_WORKER, method: ClusterService.method.resumeWorker, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.PUT_LIMIT, method: LimitService.method.putLimit, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.DELETE_LIMIT, method: LimitService.method.deleteLimit, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.SET_LIMIT_KEY, method: LimitService.method.setLimitKey, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.PAUSE_LIMIT_KEY, method: LimitService.method.pauseLimitKey, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.RESUME_LIMIT_KEY, method: LimitService.method.resumeLimitKey, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.PAUSE_QUEUE, method: QueueService.method.pauseQueue, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.RESUME_QUEUE, method: QueueService.method.resumeQueue, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DRAIN_QUEUE, method: QueueService.method.drainQueue, addsJobs: false, mayNeedArchive: false },
@@ -165,6 +157,14 @@ export const commandTable = [
   { verb: Verb.SET_DEPTH_LIMIT, method: QueueService.method.setDepthLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_THROTTLE, method: QueueService.method.setThrottle, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REMOVE_THROTTLE, method: QueueService.method.removeThrottle, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.QUIET_WORKER, method: ClusterService.method.quietWorker, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.STOP_WORKER, method: ClusterService.method.stopWorker, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RESUME_WORKER, method: ClusterService.method.resumeWorker, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.PUT_LIMIT, method: LimitService.method.putLimit, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.DELETE_LIMIT, method: LimitService.method.deleteLimit, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_LIMIT_KEY, method: LimitService.method.setLimitKey, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.PAUSE_LIMIT_KEY, method: LimitService.method.pauseLimitKey, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RESUME_LIMIT_KEY, method: LimitService.method.resumeLimitKey, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_ERROR_GROUP, method: StatsService.method.setErrorGroup, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.CREATE_NAMESPACE, method: NamespaceService.method.createNamespace, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_NAMESPACE, method: NamespaceService.method.deleteNamespace, addsJobs: false, mayNeedArchive: false },

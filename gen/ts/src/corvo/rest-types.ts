@@ -74,6 +74,17 @@ export interface Responses {
   listBulkTasks: BulkTask[];
   listBulkItems: ListBulkItemsResponse;
   cancelBulkTask: CancelBulkTaskResponse;
+  listQueues: Queue[];
+  getQueue: Queue;
+  pauseQueue: PauseQueueResponse;
+  resumeQueue: ResumeQueueResponse;
+  drainQueue: DrainQueueResponse;
+  clearQueue: ClearQueueResponse;
+  destroyQueue: DestroyQueueResponse;
+  setConcurrency: SetConcurrencyResponse;
+  setDepthLimit: SetDepthLimitResponse;
+  setThrottle: SetThrottleResponse;
+  removeThrottle: RemoveThrottleResponse;
   getClusterStatus: GetClusterStatusResponse;
   joinCluster: JoinClusterResponse;
   removeNode: RemoveNodeResponse;
@@ -92,17 +103,6 @@ export interface Responses {
   pauseLimitKey: LimitKey;
   resumeLimitKey: LimitKey;
   listLimitKeys: ListLimitKeysResponse;
-  listQueues: Queue[];
-  getQueue: Queue;
-  pauseQueue: PauseQueueResponse;
-  resumeQueue: ResumeQueueResponse;
-  drainQueue: DrainQueueResponse;
-  clearQueue: ClearQueueResponse;
-  destroyQueue: DestroyQueueResponse;
-  setConcurrency: SetConcurrencyResponse;
-  setDepthLimit: SetDepthLimitResponse;
-  setThrottle: SetThrottleResponse;
-  removeThrottle: RemoveThrottleResponse;
   getThroughput: ThroughputMinute[];
   getStats: GetStatsResponse;
   listErrorGroups: ListErrorGroupsResponse;
@@ -654,6 +654,74 @@ export interface CancelBulkTaskResponse {
   status: string;
 }
 
+export interface Queue {
+  name: string;
+  paused: boolean;
+  max_concurrency?: number;
+  rate_limit?: number;
+  rate_window_ms?: number;
+  created_at: string;
+  pending: number;
+  active: number;
+  held: number;
+  completed: number;
+  dead: number;
+  scheduled: number;
+  retrying: number;
+  cancelled: number;
+  enqueued: number;
+  failed: number;
+  oldest_pending_at?: string;
+  max_depth?: number;
+  in_per_second?: number;
+  out_per_second?: number;
+  workers?: number;
+  why?: ExplainReason;
+  trend?: number[];
+  max_group_depth?: number;
+  ageing_ms?: number;
+  retention?: Retention;
+  text_index?: boolean;
+  unfinished_bytes?: number;
+  finished_bytes?: number;
+}
+
+export interface PauseQueueResponse {
+  status: string;
+}
+
+export interface ResumeQueueResponse {
+  status: string;
+}
+
+export interface DrainQueueResponse {
+  status: string;
+}
+
+export interface ClearQueueResponse {
+  status: string;
+}
+
+export interface DestroyQueueResponse {
+  status: string;
+}
+
+export interface SetConcurrencyResponse {
+  status: string;
+}
+
+export interface SetDepthLimitResponse {
+  status: string;
+}
+
+export interface SetThrottleResponse {
+  status: string;
+}
+
+export interface RemoveThrottleResponse {
+  status: string;
+}
+
 export interface GetClusterStatusResponse {
   mode: string;
   state: string;
@@ -686,6 +754,7 @@ export interface GetClusterStatusResponse {
   backup_at?: string;
   engine_level?: number;
   disk_usage?: DiskUsage;
+  default_retention?: Retention;
 }
 
 export interface JoinClusterResponse {
@@ -789,74 +858,6 @@ export interface LimitKey {
 export interface ListLimitKeysResponse {
   keys: LimitKey[];
   sampled?: boolean;
-}
-
-export interface Queue {
-  name: string;
-  paused: boolean;
-  max_concurrency?: number;
-  rate_limit?: number;
-  rate_window_ms?: number;
-  created_at: string;
-  pending: number;
-  active: number;
-  held: number;
-  completed: number;
-  dead: number;
-  scheduled: number;
-  retrying: number;
-  cancelled: number;
-  enqueued: number;
-  failed: number;
-  oldest_pending_at?: string;
-  max_depth?: number;
-  in_per_second?: number;
-  out_per_second?: number;
-  workers?: number;
-  why?: ExplainReason;
-  trend?: number[];
-  max_group_depth?: number;
-  ageing_ms?: number;
-  retention?: Retention;
-  text_index?: boolean;
-  unfinished_bytes?: number;
-  finished_bytes?: number;
-}
-
-export interface PauseQueueResponse {
-  status: string;
-}
-
-export interface ResumeQueueResponse {
-  status: string;
-}
-
-export interface DrainQueueResponse {
-  status: string;
-}
-
-export interface ClearQueueResponse {
-  status: string;
-}
-
-export interface DestroyQueueResponse {
-  status: string;
-}
-
-export interface SetConcurrencyResponse {
-  status: string;
-}
-
-export interface SetDepthLimitResponse {
-  status: string;
-}
-
-export interface SetThrottleResponse {
-  status: string;
-}
-
-export interface RemoveThrottleResponse {
-  status: string;
 }
 
 export interface ThroughputMinute {
@@ -1310,6 +1311,13 @@ export interface BulkItemOutcome {
   outcome: string;
 }
 
+export interface Retention {
+  completed_ms?: number;
+  dead_ms?: number;
+  cancelled_ms?: number;
+  max_bytes?: number;
+}
+
 export interface SnapshotInfo {
   count: number;
   latest_index?: number;
@@ -1407,13 +1415,6 @@ export interface LimitOverride {
   rate?: number;
   period_ms?: number;
   burst?: number;
-}
-
-export interface Retention {
-  completed_ms?: number;
-  dead_ms?: number;
-  cancelled_ms?: number;
-  max_bytes?: number;
 }
 
 export interface StatsPoint {

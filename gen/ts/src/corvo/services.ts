@@ -9,11 +9,11 @@ import { SearchService } from "./v1/search_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
 import { BulkService } from "./v1/bulk_pb.js";
+import { QueueService } from "./v1/queue_pb.js";
 import { ClusterService } from "./v1/cluster_pb.js";
 import { DevService } from "./v1/dev_pb.js";
 import { EventService } from "./v1/event_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
-import { QueueService } from "./v1/queue_pb.js";
 import { StatsService } from "./v1/stats_pb.js";
 import { LiveService } from "./v1/live_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
@@ -37,11 +37,11 @@ export const services: readonly DescService[] = [
   BatchService,
   BudgetService,
   BulkService,
+  QueueService,
   ClusterService,
   DevService,
   EventService,
   LimitService,
-  QueueService,
   StatsService,
   LiveService,
   NamespaceService,

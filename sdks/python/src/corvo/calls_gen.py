@@ -70,6 +70,8 @@ from .types_gen import (
     BulkGroup,
     BulkTask,
     BulkItemOutcome,
+    QueueInfo,
+    Retention,
     ClusterStatus,
     SnapshotInfo,
     NodeInfo,
@@ -85,8 +87,6 @@ from .types_gen import (
     LimitHolder,
     LimitOverride,
     LimitKeys,
-    QueueInfo,
-    Retention,
     ThroughputMinute,
     Stats,
     StatsPoint,
@@ -148,6 +148,8 @@ from .types_gen import (
     decode_bulk_group,
     decode_bulk_task,
     decode_bulk_item_outcome,
+    decode_queue_info,
+    decode_retention,
     decode_cluster_status,
     decode_snapshot_info,
     decode_node_info,
@@ -163,8 +165,6 @@ from .types_gen import (
     decode_limit_holder,
     decode_limit_override,
     decode_limit_keys,
-    decode_queue_info,
-    decode_retention,
     decode_throughput_minute,
     decode_stats,
     decode_stats_point,
@@ -1607,7 +1607,8 @@ class ClientBase(Calls):
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
     async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Permanently deletes a job in any state.
+        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job.
@@ -1631,98 +1632,6 @@ class ClientBase(Calls):
         )
         response = await self._connection.call(request, explain_pb2.ExplainJobResponse)
         result: Explanation = decode_explanation(response)
-        return result
-
-    async def status(self) -> ClusterStatus:
-        """Returns the health of the cluster, as seen by the node that you are connected to."""
-        request = cluster_pb2.GetClusterStatusRequest(
-        )
-        response = await self._connection.call(request, cluster_pb2.GetClusterStatusResponse)
-        result: ClusterStatus = decode_cluster_status(response)
-        return result
-
-    async def workers(self) -> builtins.list[WorkerInfo]:
-        """Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
-
-        Returns:
-            The workers, most recently seen first.
-        """
-        request = cluster_pb2.ListWorkersRequest(
-        )
-        response = await self._connection.call(request, cluster_pb2.ListWorkersResponse)
-        result: builtins.list[WorkerInfo] = [decode_worker_info(item) for item in response.workers]
-        return result
-
-    async def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
-        restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
-        exiting.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = cluster_pb2.QuietWorkerRequest(
-            id=worker_id,
-        )
-        await self._change(request, cluster_pb2.QuietWorkerResponse, request_id)
-
-    async def stop_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
-        learns of the command with its next heartbeat.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = cluster_pb2.StopWorkerRequest(
-            id=worker_id,
-        )
-        await self._change(request, cluster_pb2.StopWorkerResponse, request_id)
-
-    async def resume_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
-        exited, you must restart it yourself.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        request = cluster_pb2.ResumeWorkerRequest(
-            id=worker_id,
-        )
-        await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
-
-    async def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
-        """Returns a page of stored events, oldest first.
-
-        Args:
-            after: Returns only events with a sequence number above this value. Use it to resume where you
-                stopped. By default you start at the oldest stored event.
-            limit: The maximum number of events to return, from 1 to 1,000. The default is 100.
-            queues: Returns only events from these queues. By default you get events from all queues. The
-                list can have at most 100 items.
-            job_ids: Returns only events about these jobs. By default you get events about all jobs. The list
-                can have at most 100 items.
-            types: Returns only events of these types, such as `completed` or `dead`. By default you get all
-                types. The list can have at most 100 items.
-        """
-        request = event_pb2.ListEventsRequest(
-            after_seq=None if after is None else convert.whole("after", after, 0, 9007199254740991),
-            limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
-            queues=None if queues is None else [item for item in convert.items("queues", queues)],
-            job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"]) for item in convert.items("types", types)],
-        )
-        response = await self._connection.call(request, event_pb2.ListEventsResponse)
-        result: EventPage = decode_event_page(response)
         return result
 
     async def queues(self) -> builtins.list[QueueInfo]:
@@ -1892,6 +1801,98 @@ class ClientBase(Calls):
         )
         await self._change(request, queue_pb2.RemoveThrottleResponse, request_id)
 
+    async def status(self) -> ClusterStatus:
+        """Returns the health of the cluster, as seen by the node that you are connected to."""
+        request = cluster_pb2.GetClusterStatusRequest(
+        )
+        response = await self._connection.call(request, cluster_pb2.GetClusterStatusResponse)
+        result: ClusterStatus = decode_cluster_status(response)
+        return result
+
+    async def workers(self) -> builtins.list[WorkerInfo]:
+        """Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
+
+        Returns:
+            The workers, most recently seen first.
+        """
+        request = cluster_pb2.ListWorkersRequest(
+        )
+        response = await self._connection.call(request, cluster_pb2.ListWorkersResponse)
+        result: builtins.list[WorkerInfo] = [decode_worker_info(item) for item in response.workers]
+        return result
+
+    async def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
+        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+        restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
+        exiting.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = cluster_pb2.QuietWorkerRequest(
+            id=worker_id,
+        )
+        await self._change(request, cluster_pb2.QuietWorkerResponse, request_id)
+
+    async def stop_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
+        learns of the command with its next heartbeat.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = cluster_pb2.StopWorkerRequest(
+            id=worker_id,
+        )
+        await self._change(request, cluster_pb2.StopWorkerResponse, request_id)
+
+    async def resume_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
+        exited, you must restart it yourself.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = cluster_pb2.ResumeWorkerRequest(
+            id=worker_id,
+        )
+        await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
+
+    async def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
+        """Returns a page of stored events, oldest first.
+
+        Args:
+            after: Returns only events with a sequence number above this value. Use it to resume where you
+                stopped. By default you start at the oldest stored event.
+            limit: The maximum number of events to return, from 1 to 1,000. The default is 100.
+            queues: Returns only events from these queues. By default you get events from all queues. The
+                list can have at most 100 items.
+            job_ids: Returns only events about these jobs. By default you get events about all jobs. The list
+                can have at most 100 items.
+            types: Returns only events of these types, such as `completed` or `dead`. By default you get all
+                types. The list can have at most 100 items.
+        """
+        request = event_pb2.ListEventsRequest(
+            after_seq=None if after is None else convert.whole("after", after, 0, 9007199254740991),
+            limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
+            queues=None if queues is None else [item for item in convert.items("queues", queues)],
+            job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"]) for item in convert.items("types", types)],
+        )
+        response = await self._connection.call(request, event_pb2.ListEventsResponse)
+        result: EventPage = decode_event_page(response)
+        return result
+
     async def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
         """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
         times the share of a group with the default weight of 1. The change also applies to jobs that are already
@@ -1982,13 +1983,13 @@ class ClientBase(Calls):
         result: Demand = decode_demand(response)
         return result
 
-    async def set_retention(self, name: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+    async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
         omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
         deletes jobs.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
                 second. The longest allowed duration is 36,600 days.
             dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
@@ -2002,7 +2003,7 @@ class ClientBase(Calls):
                 within an hour.
         """
         request = storage_pb2.SetRetentionRequest(
-            name=convert.queue_name(name),
+            name=convert.queue_name(queue),
             completed_ms=None if completed is None else convert.duration_in("completed", completed, 1000),
             dead_ms=None if dead is None else convert.duration_in("dead", dead, 1000),
             cancelled_ms=None if cancelled is None else convert.duration_in("cancelled", cancelled, 1000),
@@ -2010,34 +2011,34 @@ class ClientBase(Calls):
         )
         await self._change(request, storage_pb2.SetRetentionResponse, request_id)
 
-    async def remove_retention(self, name: str, *, request_id: str | None = None) -> None:
+    async def remove_retention(self, queue: str, *, request_id: str | None = None) -> None:
         """Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
         older than those defaults are deleted.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = storage_pb2.RemoveRetentionRequest(
-            name=convert.queue_name(name),
+            name=convert.queue_name(queue),
         )
         await self._change(request, storage_pb2.RemoveRetentionResponse, request_id)
 
-    async def set_text_index(self, name: str, enabled: bool, *, request_id: str | None = None) -> None:
+    async def set_text_index(self, queue: str, enabled: bool, *, request_id: str | None = None) -> None:
         """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
         search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
         time and disk space.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the
                 background.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = storage_pb2.SetTextIndexRequest(
-            name=convert.queue_name(name),
+            name=convert.queue_name(queue),
             enabled=enabled,
         )
         await self._change(request, storage_pb2.SetTextIndexResponse, request_id)
@@ -3064,7 +3065,8 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
 
     def delete(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Permanently deletes a job in any state.
+        """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+        `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job.
@@ -3081,72 +3083,6 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job.
         """
         return run(self._calls.explain(job_id))
-
-    def status(self) -> ClusterStatus:
-        """Returns the health of the cluster, as seen by the node that you are connected to."""
-        return run(self._calls.status())
-
-    def workers(self) -> builtins.list[WorkerInfo]:
-        """Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
-
-        Returns:
-            The workers, most recently seen first.
-        """
-        return run(self._calls.workers())
-
-    def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
-        restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
-        exiting.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.quiet_worker(worker_id, request_id=request_id))
-
-    def stop_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
-        learns of the command with its next heartbeat.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.stop_worker(worker_id, request_id=request_id))
-
-    def resume_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
-        """Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
-        exited, you must restart it yourself.
-
-        Args:
-            worker_id: The ID of the worker. The request applies to every worker with this ID in your
-                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-        """
-        return run(self._calls.resume_worker(worker_id, request_id=request_id))
-
-    def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
-        """Returns a page of stored events, oldest first.
-
-        Args:
-            after: Returns only events with a sequence number above this value. Use it to resume where you
-                stopped. By default you start at the oldest stored event.
-            limit: The maximum number of events to return, from 1 to 1,000. The default is 100.
-            queues: Returns only events from these queues. By default you get events from all queues. The
-                list can have at most 100 items.
-            job_ids: Returns only events about these jobs. By default you get events about all jobs. The list
-                can have at most 100 items.
-            types: Returns only events of these types, such as `completed` or `dead`. By default you get all
-                types. The list can have at most 100 items.
-        """
-        return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
 
     def queues(self) -> builtins.list[QueueInfo]:
         """Returns all queues with their settings and job counts, sorted by name.
@@ -3274,6 +3210,72 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.remove_throttle(queue, request_id=request_id))
 
+    def status(self) -> ClusterStatus:
+        """Returns the health of the cluster, as seen by the node that you are connected to."""
+        return run(self._calls.status())
+
+    def workers(self) -> builtins.list[WorkerInfo]:
+        """Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
+
+        Returns:
+            The workers, most recently seen first.
+        """
+        return run(self._calls.workers())
+
+    def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
+        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+        restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
+        exiting.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.quiet_worker(worker_id, request_id=request_id))
+
+    def stop_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker
+        learns of the command with its next heartbeat.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.stop_worker(worker_id, request_id=request_id))
+
+    def resume_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
+        """Cancels a `quiet` or `stop` command, so that the worker receives jobs again. If the worker has already
+        exited, you must restart it yourself.
+
+        Args:
+            worker_id: The ID of the worker. The request applies to every worker with this ID in your
+                namespace, on any host. It fails with `NOT_FOUND` if there is no such worker.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.resume_worker(worker_id, request_id=request_id))
+
+    def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
+        """Returns a page of stored events, oldest first.
+
+        Args:
+            after: Returns only events with a sequence number above this value. Use it to resume where you
+                stopped. By default you start at the oldest stored event.
+            limit: The maximum number of events to return, from 1 to 1,000. The default is 100.
+            queues: Returns only events from these queues. By default you get events from all queues. The
+                list can have at most 100 items.
+            job_ids: Returns only events about these jobs. By default you get events about all jobs. The list
+                can have at most 100 items.
+            types: Returns only events of these types, such as `completed` or `dead`. By default you get all
+                types. The list can have at most 100 items.
+        """
+        return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
+
     def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
         """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
         times the share of a group with the default weight of 1. The change also applies to jobs that are already
@@ -3338,13 +3340,13 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.demand(queues, max=max))
 
-    def set_retention(self, name: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
+    def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you
         omit stay as they are. The change also applies to jobs that have already finished, so a shorter retention
         deletes jobs.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
                 second. The longest allowed duration is 36,600 days.
             dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
@@ -3357,32 +3359,32 @@ class SyncClientBase(SyncCalls):
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set_retention(name, completed=completed, dead=dead, cancelled=cancelled, max_bytes=max_bytes, request_id=request_id))
+        return run(self._calls.set_retention(queue, completed=completed, dead=dead, cancelled=cancelled, max_bytes=max_bytes, request_id=request_id))
 
-    def remove_retention(self, name: str, *, request_id: str | None = None) -> None:
+    def remove_retention(self, queue: str, *, request_id: str | None = None) -> None:
         """Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are
         older than those defaults are deleted.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.remove_retention(name, request_id=request_id))
+        return run(self._calls.remove_retention(queue, request_id=request_id))
 
-    def set_text_index(self, name: str, enabled: bool, *, request_id: str | None = None) -> None:
+    def set_text_index(self, queue: str, enabled: bool, *, request_id: str | None = None) -> None:
         """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
         search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
         time and disk space.
 
         Args:
-            name: The name of the queue.
+            queue: The name of the queue.
             enabled: Whether to index the words in the queue's payloads. Existing jobs are indexed in the
                 background.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set_text_index(name, enabled, request_id=request_id))
+        return run(self._calls.set_text_index(queue, enabled, request_id=request_id))
 
     @cached_property
     def agents(self) -> SyncAgents:

@@ -69,6 +69,8 @@ __all__ = [
     "BulkGroup",
     "BulkTask",
     "BulkItemOutcome",
+    "QueueInfo",
+    "Retention",
     "ClusterStatus",
     "SnapshotInfo",
     "NodeInfo",
@@ -84,8 +86,6 @@ __all__ = [
     "LimitHolder",
     "LimitOverride",
     "LimitKeys",
-    "QueueInfo",
-    "Retention",
     "ThroughputMinute",
     "Stats",
     "StatsPoint",
@@ -1674,6 +1674,137 @@ def decode_bulk_item_outcome(message: bulk_pb2.BulkItemOutcome) -> BulkItemOutco
 
 
 @dataclass(frozen=True, slots=True)
+class QueueInfo:
+    """A queue with its settings and job counts.
+
+    Attributes:
+        name: The name of the queue.
+        paused: True if the queue is paused, so that workers receive no jobs from it.
+        max_concurrency: The queue's concurrency limit, which is the most jobs that can run at once. It is
+            None if there is no limit.
+        rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
+            None if there is no limit.
+        rate_window: The length of the rate limit's sliding window in seconds.
+        created_at: When the queue was first used.
+        pending: The number of jobs that are waiting for a worker.
+        active: The number of jobs that are running.
+        held: The number of jobs that are held for approval.
+        completed: The number of completed jobs that are still stored.
+        dead: The number of dead jobs that are still stored.
+        scheduled: The number of jobs that are waiting for their scheduled time.
+        retrying: The number of jobs that are waiting to be retried.
+        cancelled: The number of cancelled jobs that are still stored.
+        enqueued: The total number of stored jobs in all states.
+        failed: The number of failed attempts since the queue was created.
+        oldest_pending_at: When the job at the front of the queue was enqueued. It is not set if there are no
+            pending jobs.
+        max_depth: The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is None
+            if there is no limit.
+        in_per_second: The number of jobs enqueued per second, over about the last 10 seconds.
+        out_per_second: The number of attempts started per second, over about the last 10 seconds.
+        workers: The number of workers that are waiting for the queue's jobs or have fetched from it within
+            the last minute.
+        why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
+            queue.
+        max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
+        ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
+            off.
+        retention: The queue's own retention settings. It is not set if the server's defaults apply.
+        text_index: True if the words in the queue's payloads are indexed for search.
+        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
+        finished_bytes: The disk space that finished jobs use on each node, in bytes.
+    """
+
+    name: str
+    paused: bool
+    max_concurrency: int | None
+    rate_limit: int | None
+    rate_window: float | None
+    created_at: datetime | None
+    pending: int
+    active: int
+    held: int
+    completed: int
+    dead: int
+    scheduled: int
+    retrying: int
+    cancelled: int
+    enqueued: int
+    failed: int
+    oldest_pending_at: datetime | None
+    max_depth: int | None
+    in_per_second: float
+    out_per_second: float
+    workers: int
+    why: WaitReason | None
+    max_group_depth: int
+    ageing: float
+    retention: Retention | None
+    text_index: bool
+    unfinished_bytes: int
+    finished_bytes: int
+
+
+def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
+    return QueueInfo(
+        name=message.name,
+        paused=message.paused,
+        max_concurrency=message.max_concurrency or None,
+        rate_limit=message.rate_limit or None,
+        rate_window=message.rate_window_ms / 1000 or None,
+        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+        pending=message.pending,
+        active=message.active,
+        held=message.held,
+        completed=message.completed,
+        dead=message.dead,
+        scheduled=message.scheduled,
+        retrying=message.retrying,
+        cancelled=message.cancelled,
+        enqueued=message.enqueued,
+        failed=message.failed,
+        oldest_pending_at=message.oldest_pending_at.ToDatetime(UTC) if message.HasField("oldest_pending_at") else None,
+        max_depth=message.max_depth or None,
+        in_per_second=message.in_per_second,
+        out_per_second=message.out_per_second,
+        workers=message.workers,
+        why=decode_wait_reason(message.why) if message.HasField("why") else None,
+        max_group_depth=message.max_group_depth,
+        ageing=message.ageing_ms / 1000,
+        retention=decode_retention(message.retention) if message.HasField("retention") else None,
+        text_index=message.text_index,
+        unfinished_bytes=message.unfinished_bytes,
+        finished_bytes=message.finished_bytes,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Retention:
+    """How long finished jobs are kept. The server's default applies to each duration that is not set.
+
+    Attributes:
+        completed: How long completed jobs are kept in seconds.
+        dead: How long dead jobs are kept in seconds.
+        cancelled: How long cancelled jobs are kept in seconds.
+        max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
+    """
+
+    completed: float | None
+    dead: float | None
+    cancelled: float | None
+    max_bytes: int | None
+
+
+def decode_retention(message: queue_pb2.Retention) -> Retention:
+    return Retention(
+        completed=message.completed_ms / 1000 if message.HasField("completed_ms") else None,
+        dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
+        cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
+        max_bytes=message.max_bytes or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterStatus:
     """The health of a cluster, as one of its nodes sees it.
 
@@ -1724,6 +1855,8 @@ class ClusterStatus:
             With several shards, this is the lowest level of any shard.
         disk_usage: What uses the space in this node's data directory, for all shards together. It is
             returned only if you have access to all queues in the `default` namespace.
+        default_retention: This node's retention flags. The durations apply to queues that do not set their
+            own, and `max_bytes` limits the finished jobs of all queues together.
     """
 
     mode: str
@@ -1757,6 +1890,7 @@ class ClusterStatus:
     backup_at: datetime | None
     engine_level: int
     disk_usage: DiskUsage | None
+    default_retention: Retention | None
 
 
 def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> ClusterStatus:
@@ -1792,6 +1926,7 @@ def decode_cluster_status(message: cluster_pb2.GetClusterStatusResponse) -> Clus
         backup_at=message.backup_at.ToDatetime(UTC) if message.HasField("backup_at") else None,
         engine_level=message.engine_level,
         disk_usage=decode_disk_usage(message.disk_usage) if message.HasField("disk_usage") else None,
+        default_retention=decode_retention(message.default_retention) if message.HasField("default_retention") else None,
     )
 
 
@@ -2017,14 +2152,16 @@ def decode_shard_status(message: cluster_pb2.ShardStatus) -> ShardStatus:
 
 @dataclass(frozen=True, slots=True)
 class DiskUsage:
-    """What uses the space in a node's data directory. All sizes are in bytes.
+    """What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
+    take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
+    old.
 
     Attributes:
         unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
         finished_bytes: Finished jobs whose retention has not expired.
         reclaimable_bytes: Deleted and expired jobs whose space has not been reclaimed yet.
         log_bytes: The Raft log.
-        snapshot_bytes: The snapshots.
+        snapshot_bytes: The snapshots, which contain the unfinished jobs without their large values.
         search_index_bytes: The search index.
         reserved_bytes: Space that is set aside, so that jobs can still finish when the disk is full.
     """
@@ -2370,137 +2507,6 @@ def decode_limit_keys(message: limit_pb2.ListLimitKeysResponse) -> LimitKeys:
     return LimitKeys(
         keys=[decode_limit_key_info(item) for item in message.keys],
         sampled=message.sampled,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class QueueInfo:
-    """A queue with its settings and job counts.
-
-    Attributes:
-        name: The name of the queue.
-        paused: True if the queue is paused, so that workers receive no jobs from it.
-        max_concurrency: The queue's concurrency limit, which is the most jobs that can run at once. It is
-            None if there is no limit.
-        rate_limit: The queue's rate limit, which is the most jobs that can start within `rate_window`. It is
-            None if there is no limit.
-        rate_window: The length of the rate limit's sliding window in seconds.
-        created_at: When the queue was first used.
-        pending: The number of jobs that are waiting for a worker.
-        active: The number of jobs that are running.
-        held: The number of jobs that are held for approval.
-        completed: The number of completed jobs that are still stored.
-        dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs that are waiting for their scheduled time.
-        retrying: The number of jobs that are waiting to be retried.
-        cancelled: The number of cancelled jobs that are still stored.
-        enqueued: The total number of stored jobs in all states.
-        failed: The number of failed attempts since the queue was created.
-        oldest_pending_at: When the job at the front of the queue was enqueued. It is not set if there are no
-            pending jobs.
-        max_depth: The queue's maximum size, counted as its pending, scheduled and retrying jobs. It is None
-            if there is no limit.
-        in_per_second: The number of jobs enqueued per second, over about the last 10 seconds.
-        out_per_second: The number of attempts started per second, over about the last 10 seconds.
-        workers: The number of workers that are waiting for the queue's jobs or have fetched from it within
-            the last minute.
-        why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
-            queue.
-        max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-        ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
-            off.
-        retention: The queue's own retention settings. It is not set if the server's defaults apply.
-        text_index: True if the words in the queue's payloads are indexed for search.
-        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
-        finished_bytes: The disk space that finished jobs use on each node, in bytes.
-    """
-
-    name: str
-    paused: bool
-    max_concurrency: int | None
-    rate_limit: int | None
-    rate_window: float | None
-    created_at: datetime | None
-    pending: int
-    active: int
-    held: int
-    completed: int
-    dead: int
-    scheduled: int
-    retrying: int
-    cancelled: int
-    enqueued: int
-    failed: int
-    oldest_pending_at: datetime | None
-    max_depth: int | None
-    in_per_second: float
-    out_per_second: float
-    workers: int
-    why: WaitReason | None
-    max_group_depth: int
-    ageing: float
-    retention: Retention | None
-    text_index: bool
-    unfinished_bytes: int
-    finished_bytes: int
-
-
-def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
-    return QueueInfo(
-        name=message.name,
-        paused=message.paused,
-        max_concurrency=message.max_concurrency or None,
-        rate_limit=message.rate_limit or None,
-        rate_window=message.rate_window_ms / 1000 or None,
-        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
-        pending=message.pending,
-        active=message.active,
-        held=message.held,
-        completed=message.completed,
-        dead=message.dead,
-        scheduled=message.scheduled,
-        retrying=message.retrying,
-        cancelled=message.cancelled,
-        enqueued=message.enqueued,
-        failed=message.failed,
-        oldest_pending_at=message.oldest_pending_at.ToDatetime(UTC) if message.HasField("oldest_pending_at") else None,
-        max_depth=message.max_depth or None,
-        in_per_second=message.in_per_second,
-        out_per_second=message.out_per_second,
-        workers=message.workers,
-        why=decode_wait_reason(message.why) if message.HasField("why") else None,
-        max_group_depth=message.max_group_depth,
-        ageing=message.ageing_ms / 1000,
-        retention=decode_retention(message.retention) if message.HasField("retention") else None,
-        text_index=message.text_index,
-        unfinished_bytes=message.unfinished_bytes,
-        finished_bytes=message.finished_bytes,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Retention:
-    """How long finished jobs are kept. The server's default applies to each duration that is not set.
-
-    Attributes:
-        completed: How long completed jobs are kept in seconds.
-        dead: How long dead jobs are kept in seconds.
-        cancelled: How long cancelled jobs are kept in seconds.
-        max_bytes: The most disk space that finished jobs may use, in bytes. It is None if there is no limit.
-    """
-
-    completed: float | None
-    dead: float | None
-    cancelled: float | None
-    max_bytes: int | None
-
-
-def decode_retention(message: queue_pb2.Retention) -> Retention:
-    return Retention(
-        completed=message.completed_ms / 1000 if message.HasField("completed_ms") else None,
-        dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
-        cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
-        max_bytes=message.max_bytes or None,
     )
 
 

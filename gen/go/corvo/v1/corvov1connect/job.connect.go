@@ -88,7 +88,8 @@ type JobServiceClient interface {
 	RequeueJob(context.Context, *connect.Request[v1.RequeueJobRequest]) (*connect.Response[v1.RequeueJobResponse], error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *connect.Request[v1.ChangeJobPriorityRequest]) (*connect.Response[v1.ChangeJobPriorityResponse], error)
-	// Permanently deletes a job in any state.
+	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error)
 }
 
@@ -272,7 +273,8 @@ type JobServiceHandler interface {
 	RequeueJob(context.Context, *connect.Request[v1.RequeueJobRequest]) (*connect.Response[v1.RequeueJobResponse], error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *connect.Request[v1.ChangeJobPriorityRequest]) (*connect.Response[v1.ChangeJobPriorityResponse], error)
-	// Permanently deletes a job in any state.
+	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *connect.Request[v1.DeleteJobRequest]) (*connect.Response[v1.DeleteJobResponse], error)
 }
 

@@ -57,9 +57,8 @@ type AdminServiceClient interface {
 	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(ctx context.Context, in *ImportJobsRequest, opts ...grpc.CallOption) (*ImportJobsResponse, error)
 	// Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-	// were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-	// first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-	// with `INVALID_VALUE`.
+	// were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+	// request fails with `INVALID_VALUE`.
 	PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
@@ -181,9 +180,8 @@ type AdminServiceServer interface {
 	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *ImportJobsRequest) (*ImportJobsResponse, error)
 	// Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-	// were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-	// first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-	// with `INVALID_VALUE`.
+	// were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+	// request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.

@@ -70,7 +70,8 @@ type JobServiceClient interface {
 	RequeueJob(ctx context.Context, in *RequeueJobRequest, opts ...grpc.CallOption) (*RequeueJobResponse, error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(ctx context.Context, in *ChangeJobPriorityRequest, opts ...grpc.CallOption) (*ChangeJobPriorityResponse, error)
-	// Permanently deletes a job in any state.
+	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+	// `--erase-within`, which is one hour by default.
 	DeleteJob(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error)
 }
 
@@ -226,7 +227,8 @@ type JobServiceServer interface {
 	RequeueJob(context.Context, *RequeueJobRequest) (*RequeueJobResponse, error)
 	// Changes the priority of a pending or scheduled job. A pending job moves to the back of its new priority level.
 	ChangeJobPriority(context.Context, *ChangeJobPriorityRequest) (*ChangeJobPriorityResponse, error)
-	// Permanently deletes a job in any state.
+	// Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+	// `--erase-within`, which is one hour by default.
 	DeleteJob(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error)
 	mustEmbedUnimplementedJobServiceServer()
 }

@@ -288,7 +288,8 @@ export const ImportJobsResponseSchema: GenMessage<ImportJobsResponse> = /*@__PUR
 export type PurgeJobsRequest = Message<"corvo.v1.PurgeJobsRequest"> & {
   /**
    * Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example `24h`. Use `0s`
-   * to delete all finished jobs. The default is the server's `--retention` setting.
+   * to delete all finished jobs. The age applies whatever a queue's own retention is. By default, only jobs whose
+   * retention has expired are deleted.
    *
    * @generated from field: string older_than = 1;
    */
@@ -456,9 +457,8 @@ export const AdminService: GenService<{
   },
   /**
    * Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-   * were deleted earlier, and it works when the disk is full. Corvo deletes whole files, oldest first, and stops at the
-   * first file that contains a job that it must keep. If you select a namespace other than `default`, the request fails
-   * with `INVALID_VALUE`.
+   * were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
+   * request fails with `INVALID_VALUE`.
    *
    * @generated from rpc corvo.v1.AdminService.PurgeJobs
    */

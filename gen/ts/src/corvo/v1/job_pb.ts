@@ -1383,7 +1383,8 @@ export const JobService: GenService<{
     output: typeof ChangeJobPriorityResponseSchema;
   },
   /**
-   * Permanently deletes a job in any state.
+   * Permanently deletes a job in any state. Its data is erased from the server's files within the time of
+   * `--erase-within`, which is one hour by default.
    *
    * @generated from rpc corvo.v1.JobService.DeleteJob
    */
