@@ -32,6 +32,11 @@ export interface RaftNodeOptions {
    */
   onCommitted: (entries: readonly CommittedEntry[]) => void;
   /**
+   * Returns a promise, which never rejects, while the state machine's own writes lag behind. Until it resolves, replay
+   * pauses and new entries are not acknowledged.
+   */
+  backPressure?: () => Promise<void> | undefined;
+  /**
    * Called when this node's role or its leader has changed. `leaderId` is 0 if there is no leader. It may call
    * `propose`.
    */
@@ -121,6 +126,7 @@ export function resolveOptions(given: RaftNodeOptions): ResolvedOptions {
   const options = {
     onRole: () => {},
     onLog: () => {},
+    backPressure: () => undefined,
     ...coreTiming(defaultTiming),
     heartbeatTicks: 1,
     messageBytesMax: 1024 * 1024,

@@ -66,6 +66,8 @@ export async function recover(options: ResolvedOptions): Promise<Recovered> {
         if (entry.type !== 0) nodes.apply(entry);
       }
       if (fresh.length > 0) onCommitted(fresh);
+      const backPressure = options.backPressure();
+      if (backPressure !== undefined) await backPressure;
     }
   if (tail.last !== hardState.commit)
     throw new RecoveryError(`the log ends at ${tail.last}, but entries up to ${hardState.commit} were committed`);

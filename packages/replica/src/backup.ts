@@ -14,6 +14,7 @@ import type { Random } from "@corvo/protocol";
 import { confOf, encodeConf } from "@corvo/raft";
 import {
   type ArchiveExport,
+  type ArchiveItem,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
   BackupDamaged,
@@ -21,6 +22,7 @@ import {
   type BackupFile,
   type BackupMeta,
   type BackupStep,
+  copyInto,
   openBackup,
   readBackup,
   SnapshotDamaged,
@@ -159,7 +161,7 @@ export async function examineBackup(
   let finishedJobs = 0;
   const reader = new ArchivedJobReader();
   for await (const step of backup.steps()) {
-    if (step.type !== "record") continue;
+    if (step.type !== "record" || "skipTo" in step.record || step.record.isValue) continue;
     finishedJobs++;
     const { seq, bytes, place } = step.record;
     const job = asBackup(() => reader.read(bytes, 0, bytes.length));
@@ -205,21 +207,13 @@ export async function restoreBackup(
   try {
     if (!storage.found.fresh) throw new Error("the data directory is already in use");
     const { archive } = storage;
-    let unsynced = 0;
-    await archive.rewindTo({ segment: 0, offset: 0 });
-    for await (const step of backup.steps()) {
-      if (step.type !== "record") continue;
-      const { place, seq, bytes } = step.record;
-      archive.append(place, seq, bytes);
-      unsynced += bytes.length;
-      if (unsynced < syncBytes) continue;
-      unsynced = 0;
-      await archive.sync();
-    }
-    await archive.sync();
+    await archive.rewindTo({ segment: 1, offset: 0 });
+    await copyInto(archive, itemsOf(backup));
     if (backup.withoutFinished) engine.restoredWithoutArchive();
     if (backup.lastDropped !== undefined) engine.restoredWithoutSegments(backup.lastDropped);
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
+    archive.skipTo(engine.archiveEnd);
+    await archive.sync();
     await writeRestored(engine, storage, fenceFloor);
   } finally {
     await storage.close();
@@ -250,13 +244,15 @@ export async function divideBackup(
       const addFinished = part.keepOwnPart(plan);
       let unsynced = 0;
       for await (const step of backup.steps()) {
-        if (step.type !== "record" || !engine.ownsArchived(step.record.bytes, step.record.place)) continue;
+        if (step.type !== "record" || "skipTo" in step.record || step.record.isValue) continue;
+        if (!engine.ownsArchived(step.record.bytes, step.record.place)) continue;
         addFinished(step.record.bytes, step.record.place);
         unsynced += step.record.bytes.length;
         if (unsynced < syncBytes) continue;
         unsynced = 0;
         await archive.sync();
       }
+      archive.skipTo(part.archiveEnd);
       await archive.sync();
       // Check the shard now, because no later backup of an inconsistent shard could be restored.
       part.examine(backup.onInconsistent ?? rejectDivision);
@@ -331,6 +327,10 @@ async function* chunksOf(backup: BackupContent): AsyncIterable<Uint8Array> {
     if (step.type === "chunk") yield step.bytes;
     else return;
   }
+}
+
+async function* itemsOf(backup: BackupContent): AsyncIterable<ArchiveItem> {
+  for await (const step of backup.steps()) if (step.type === "record") yield step.record;
 }
 
 function rejectInconsistent(what: string): never {

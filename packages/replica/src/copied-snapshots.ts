@@ -10,7 +10,7 @@ import {
   type CopiedSnapshot,
   type Disk,
   openCopiedSnapshot,
-  readDroppedMark,
+  readDropped,
   SnapshotDamaged,
 } from "@corvo/storage";
 import type { BackupContent } from "./backup.js";
@@ -27,8 +27,8 @@ export async function copiedContent(disk: Disk, name: string): Promise<BackupCon
   if (end === undefined) throw new SnapshotDamaged(name, "the snapshot file is empty");
   const hasArchive = (await disk.list(archiveDirectory)).some((file) => file.endsWith(".seg"));
   // Retention continues after the snapshot. Replaying the log would drop the same segments, but a copy has no log.
-  const mark = await readDroppedMark(disk, archiveDirectory, copied.identity);
-  const dropped = typeof mark === "object" ? mark.segment : 0;
+  const list = await readDropped(disk, { ...copied.identity, directory: archiveDirectory });
+  const dropped = (list.dropped.othersBetween(1, end.segment + 1)[0] ?? end.segment + 1) - 1;
   if (!hasArchive || dropped >= end.segment) return contentOf(copied, end, undefined);
   const read = new Set<number>();
   const onExamined = ({ archiveSegments }: Engine): void => {
@@ -68,7 +68,7 @@ function contentOf(
   async function* steps(): AsyncIterable<BackupStep> {
     for await (const bytes of read()) yield { type: "chunk", bytes };
     for await (const record of archive?.records(end) ?? []) {
-      segmentsRead?.add(record.place.segment);
+      if ("place" in record) segmentsRead?.add(record.place.segment);
       yield { type: "record", record };
     }
   }

@@ -4,6 +4,7 @@ import { Engine, type EngineOptions } from "@corvo/engine";
 import { failpoint, type Random } from "@corvo/protocol";
 import { coreTiming, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
 import {
+  type ArchiveExport,
   type ArchivePlace,
   type ArchiveStore,
   archiveRecordOverheadBytes,
@@ -20,7 +21,7 @@ import { type OfferedSnapshot, offerSnapshot, type SnapshotTransfer, takeSnapsho
 
 export interface OpenReplicaOptions extends ReplicaOptions {
   log: LogStore;
-  archive: ArchiveStore;
+  archive: ArchiveStore & ArchiveExport;
   snapshots: SnapshotStore;
   core: WebAssembly.Module;
   random: Random;
@@ -70,7 +71,7 @@ export interface OpenedReplica {
   /** The snapshot that the state was restored from. */
   restoredFrom: StoredSnapshot | undefined;
   /**
-   * Returns a snapshot that contains `wanted.index`, and the jobs finished since `archiveEnd`, which is where the other
+   * Returns a snapshot that contains `wanted.index`, and the archive from `archiveEnd` on, which is where the other
    * node's archive ends. Resolves to undefined if the disk is full.
    */
   offerSnapshot(
@@ -118,6 +119,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     ...(options.timing && coreTiming(options.timing)),
     coreEntriesKept: options.coreEntriesKept,
     onSnapshotWanted: options.onSnapshotWanted,
+    backPressure: () => archive.backPressure(),
     onLog: options.onRaftLog,
     onFatal: (cause) => replica.stopNow(cause),
     onRole: (role) => replica.roleChanged(role === "leader"),

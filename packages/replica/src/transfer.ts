@@ -1,11 +1,13 @@
-// Copies a snapshot and its finished jobs to a node that the log can no longer bring up to date.
+// Copies a snapshot and the archive to a node that the log can no longer bring up to date.
 
 import { snapshotArchiveEnd } from "@corvo/engine";
-import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { decodeConf, type RaftNode, type SnapshotWanted } from "@corvo/raft";
 import {
+  type ArchiveExport,
+  type ArchiveItem,
   type ArchivePlace,
   type ArchiveStore,
+  copyInto,
   SnapshotDamaged,
   type SnapshotMeta,
   type SnapshotStore,
@@ -17,10 +19,10 @@ import type { Snapshotter } from "./snapshotter.js";
 export interface SnapshotTransfer {
   meta: SnapshotMeta;
   /**
-   * The finished jobs between the end of the receiver's archive and that of the snapshot. Their places and bytes are
-   * the same on every node.
+   * The records and gaps between the end of the receiver's archive and that of the snapshot. The sender keeps
+   * reclaiming space meanwhile, so the snapshot can refer to erased records. The log after it says why they are gone.
    */
-  records: AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }>;
+  records: AsyncIterable<ArchiveItem>;
   chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -35,7 +37,7 @@ export interface TransferSource {
   raft: RaftNode;
   snapshotter: Snapshotter;
   snapshots: SnapshotStore;
-  archive: ArchiveStore;
+  archive: ArchiveExport;
 }
 
 /** Returns the snapshot for a node whose archive ends at `archiveEnd`, or undefined if the disk is full. */
@@ -60,7 +62,7 @@ export async function offerSnapshot(
   const { index: at, term, conf, history } = snapshot;
   return {
     meta: { index: at, term, conf, history },
-    records: archive.recordsBetween(archiveEnd, until),
+    records: archive.records(until, { from: archiveEnd }),
     chunks: behind(first.value, chunks),
   };
 }
@@ -80,10 +82,6 @@ async function* behind(first: Uint8Array, rest: AsyncIterator<Uint8Array>): Asyn
   for (let next = await rest.next(); !next.done; next = await rest.next()) yield next.value;
 }
 
-const archived = new ArchivedJobReader();
-/** The archive is synced after this many bytes. That keeps the leader from sending faster than this disk writes. */
-const syncBytes = 16 * 1024 * 1024;
-
 export interface TransferTarget {
   raft: RaftNode;
   snapshots: SnapshotStore;
@@ -91,22 +89,14 @@ export interface TransferTarget {
 }
 
 /**
- * Writes another node's data to disk: first the finished jobs, then the snapshot that refers to them. Only then may the
+ * Writes another node's data to disk: first the archive, then the snapshot that refers to it. Only then may the
  * log start after it. If this is interrupted at any point, the next startup finds either the old state or the new one.
  */
 export async function takeSnapshot(
   { raft, snapshots, archive }: TransferTarget,
   { transfer, frame }: OfferedSnapshot,
 ): Promise<boolean> {
-  let unsynced = 0;
-  for await (const { place, bytes } of transfer.records) {
-    archive.append(place, archived.read(bytes, 0, bytes.length).seq, bytes);
-    unsynced += bytes.length;
-    if (unsynced < syncBytes) continue;
-    unsynced = 0;
-    await archive.sync();
-  }
-  await archive.sync();
+  await copyInto(archive, transfer.records);
   const writer = await snapshots.create({ ...transfer.meta, received: true });
   try {
     for await (const chunk of transfer.chunks) await writer.write(chunk);

@@ -1,10 +1,10 @@
 // Writes and reads backup files. A backup is one segment (see `format/segment.ts`) that is written as a stream: a meta
-// record, the chunks of a snapshot, the archive's finished jobs, and totals. It contains no paths, links or compressed
+// record, the chunks of a snapshot, the archive's records and gaps, and totals. It contains no paths, links or compressed
 // data, so a malicious file cannot name other files or grow while it is read.
 //
 // A backup of several shards is one such backup for each shard, followed by a line with their sizes.
 
-import type { ArchivedRecord, ArchivePlace } from "./archive/archive-store.js";
+import { type ArchiveItem, type ArchivePlace, archiveSegmentBytesMax, restOfSegment } from "./archive/archive-store.js";
 import type { DiskFile } from "./disk/disk.js";
 import { checksum } from "./format/checksum.js";
 import {
@@ -41,14 +41,19 @@ export interface BackupMeta {
 const backupFormat = 1;
 /** The first bytes of every backup file. */
 export const backupMagic = "CORVOSEG";
-/** Finished jobs are combined into records of about this size. */
+/** The archive's items are combined into records of about this size. */
 const recordsBytes = 256 * 1024;
 /**
  * The largest record body that is read. Corvo never writes a larger one, because a job's documents fit into a log entry
  * of 32 MiB.
  */
 const bodyBytesMax = 48 * 1024 * 1024;
+/**
+ * An item starts with a u64 sequence, a u32 offset and a u32 length, whose highest bit marks a value. A gap has the
+ * sequence 0, the offset at which it ends, and no bytes.
+ */
 const itemHeadBytes = 16;
+const valueBit = 0x8000_0000;
 
 /** Thrown for a file that is not a complete, undamaged backup. None of its content may be used. */
 export class BackupDamaged extends Error {
@@ -71,7 +76,7 @@ export class BackupEncoder {
   #bytes = 0;
   #sum = 0;
   #segment = -1;
-  #gathered: ArchivedRecord[] = [];
+  #gathered: ArchiveItem[] = [];
   #gatheredBytes = 0;
 
   constructor(
@@ -100,17 +105,16 @@ export class BackupEncoder {
   }
 
   /**
-   * Adds a finished job. Returns undefined while it is being collected with others; do not change its bytes until the
-   * next result.
+   * Adds an item of the archive. Returns undefined while it is being collected with others; do not change its bytes
+   * until the next result.
    */
-  record(record: ArchivedRecord): Uint8Array | undefined {
-    const size = itemHeadBytes + record.bytes.length;
-    const full =
-      this.#gathered.length > 0 &&
-      (record.place.segment !== this.#segment || this.#gatheredBytes + size > recordsBytes);
+  record(item: ArchiveItem): Uint8Array | undefined {
+    const { segment } = "skipTo" in item ? item.skipTo : item.place;
+    const size = itemHeadBytes + ("skipTo" in item ? 0 : item.bytes.length);
+    const full = this.#gathered.length > 0 && (segment !== this.#segment || this.#gatheredBytes + size > recordsBytes);
     const out = full ? this.#flush() : undefined;
-    this.#segment = record.place.segment;
-    this.#gathered.push(record);
+    this.#segment = segment;
+    this.#gathered.push(item);
     this.#gatheredBytes += size;
     return out;
   }
@@ -130,10 +134,16 @@ export class BackupEncoder {
     const body = new Uint8Array(this.#gatheredBytes);
     const view = new DataView(body.buffer);
     let at = 0;
-    for (const { place, seq, bytes } of this.#gathered) {
+    for (const item of this.#gathered) {
+      if ("skipTo" in item) {
+        view.setUint32(at + 8, item.skipTo.offset, true);
+        at += itemHeadBytes;
+        continue;
+      }
+      const { place, seq, bytes, isValue } = item;
       putU64(view, at, seq);
       view.setUint32(at + 8, place.offset, true);
-      view.setUint32(at + 12, bytes.length, true);
+      view.setUint32(at + 12, bytes.length + (isValue ? valueBit : 0), true);
       body.set(bytes, at + itemHeadBytes);
       at += itemHeadBytes + bytes.length;
     }
@@ -162,7 +172,7 @@ export type BackupFile = Pick<DiskFile, "path" | "size" | "read">;
 /** One piece of a backup's content. */
 export type BackupStep =
   | { type: "chunk"; bytes: Uint8Array }
-  | { type: "record"; record: ArchivedRecord }
+  | { type: "record"; record: ArchiveItem }
   | { type: "end"; chunks: number; records: number };
 
 /** Reads the meta record. Throws `BackupDamaged`. */
@@ -208,13 +218,10 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
       yield { type: "chunk", bytes: body };
     } else if (kind === kinds.backupRecords) {
       for (const record of itemsOf(index, body, offset)) {
-        const follows =
-          record.place.segment === place.segment
-            ? record.place.offset === place.offset
-            : index > place.segment && record.place.offset === 0;
-        if (!follows || index > meta.archiveEnd.segment)
+        const next = placeAfter(place, record);
+        if (next === undefined || index > meta.archiveEnd.segment)
           throw new BackupDamaged(offset, "the finished jobs are not in order");
-        place = { segment: index, offset: record.place.offset + recordHeaderBytes + record.bytes.length };
+        place = next;
         records++;
         yield { type: "record", record };
       }
@@ -222,20 +229,32 @@ export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
   }
 }
 
-function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<ArchivedRecord> {
+/** Returns the end of an item, or undefined if it cannot follow the items that end at `end`. */
+function placeAfter(end: ArchivePlace, item: ArchiveItem): ArchivePlace | undefined {
+  const { segment, offset } = "skipTo" in item ? item.skipTo : item.place;
+  if (segment < Math.max(1, end.segment)) return undefined;
+  const start = segment === end.segment ? end.offset : 0;
+  if (start === restOfSegment) return undefined;
+  if ("skipTo" in item) {
+    const isGap = offset >= start + recordHeaderBytes && (offset <= archiveSegmentBytesMax || offset === restOfSegment);
+    return isGap || offset === start ? item.skipTo : undefined;
+  }
+  const next = offset + recordHeaderBytes + item.bytes.length;
+  return offset === start && next <= archiveSegmentBytesMax ? { segment, offset: next } : undefined;
+}
+
+function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<ArchiveItem> {
   const view = viewOf(body);
   for (let at = 0; at < body.length; ) {
-    const length = at + itemHeadBytes <= body.length ? view.getUint32(at + 12, true) : Number.NaN;
-    if (!(at + itemHeadBytes + length <= body.length))
-      throw new BackupDamaged(offset, "the finished jobs are truncated");
     const start = at + itemHeadBytes;
-    yield {
-      place: { segment, offset: view.getUint32(at + 8, true) },
-      seq: getU64(view, at),
-      bytes: body.subarray(start, start + length),
-      isValue: false,
-    };
-    at = start + length;
+    const word = start <= body.length ? view.getUint32(at + 12, true) : Number.NaN;
+    const end = start + (word % valueBit);
+    if (!(end <= body.length)) throw new BackupDamaged(offset, "the finished jobs are truncated");
+    const place = { segment, offset: view.getUint32(at + 8, true) };
+    const seq = getU64(view, at);
+    if (seq === 0 && word === 0) yield { skipTo: place };
+    else yield { place, seq, bytes: body.subarray(start, end), isValue: word >= valueBit };
+    at = end;
   }
 }
 

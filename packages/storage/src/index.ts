@@ -1,7 +1,8 @@
 export { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive/archive-segments.js";
 export * from "./archive/archive-store.js";
-export * from "./archive/file-reader.js";
-export { readDroppedMark } from "./archive/marks.js";
+export { copyInto } from "./archive/copy.js";
+export { readDropped } from "./archive/dropped.js";
+export { ArchiveFileReader } from "./archive/file-reader.js";
 export { archiveDirectory } from "./archive/scan.js";
 export { Semaphore } from "./archive/semaphore.js";
 export {

@@ -1,5 +1,12 @@
 import assert from "node:assert/strict";
-import { type ArchivePlace, type ArchiveStore, archiveRecordOverheadBytes } from "../src/archive/archive-store.js";
+import {
+  type ArchivedRecord,
+  type ArchivePlace,
+  type ArchiveStore,
+  archiveRecordOverheadBytes,
+  type KeepRecords,
+} from "../src/archive/archive-store.js";
+import { checksum } from "../src/format/checksum.js";
 import { type Suite, sampleBytes, seededRandom } from "./exercise.js";
 
 export interface ArchiveStoreUnderTest {
@@ -12,22 +19,48 @@ export interface ArchiveStoreUnderTest {
 
 /** Chooses places in the same way as the engine. */
 export class PlaceKeeper {
-  readonly written: { place: ArchivePlace; seq: number; bytes: Uint8Array }[] = [];
+  /** The records that have not been erased. */
+  readonly written: ArchivedRecord[] = [];
+  readonly erased: ArchivedRecord[] = [];
 
   constructor(
     readonly segmentBytesMax: number,
     public end: ArchivePlace = { segment: 1, offset: 0 },
   ) {}
 
-  append(store: ArchiveStore, seq: number, bytes: Uint8Array): ArchivePlace {
+  append(store: ArchiveStore, seq: number, bytes: Uint8Array, isValue = false): ArchivePlace {
     const length = bytes.length + archiveRecordOverheadBytes;
     let place = this.end;
     if (place.offset > 0 && place.offset + length > this.segmentBytesMax)
       place = { segment: place.segment + 1, offset: 0 };
-    store.append(place, seq, bytes);
+    store.append(place, seq, bytes, isValue);
     this.end = { segment: place.segment, offset: place.offset + length };
-    this.written.push({ place, seq, bytes });
+    this.written.push({ place, seq, bytes, isValue });
     return place;
+  }
+
+  /** Appends a value and a finished job for each of these sequences. */
+  appendJobs(store: ArchiveStore, first: number, last: number, valueBytesMax = 12_000): void {
+    for (let seq = first; seq <= last; seq++) {
+      this.append(store, seq, sampleValue(seq, valueBytesMax), true);
+      this.append(store, seq, sampleJob(seq));
+    }
+  }
+
+  /** Notes that records were erased. */
+  erase(isErased: (record: ArchivedRecord) => boolean): void {
+    this.erased.push(...this.written.filter(isErased));
+    this.written.splice(0, this.written.length, ...this.written.filter((record) => !isErased(record)));
+  }
+
+  async compact(store: ArchiveStore, segment: number, isKept: (record: ArchivedRecord) => boolean): Promise<void> {
+    await store.compact(segment, keepIf(isKept));
+    this.erase((record) => record.place.segment === segment && !isKept(record));
+  }
+
+  async drop(store: ArchiveStore, segments: number[]): Promise<void> {
+    await store.dropSegments(segments);
+    this.erase(({ place }) => segments.includes(place.segment));
   }
 
   /** Forgets all records after a place, as after a restore. */
@@ -42,7 +75,15 @@ export class PlaceKeeper {
   /** Checks that every record is at its place, and that `find` returns the latest record of each job. */
   async check(store: ArchiveStore): Promise<void> {
     const latest = new Map<number, { place: ArchivePlace; bytes: Uint8Array }>();
-    for (const { place, seq, bytes } of this.written) {
+    for (const { place, seq, bytes, isValue } of this.erased) {
+      if (isValue) assert.equal(store.readValue(place, seq, bytes.length), undefined);
+      else await assert.rejects(store.read(place), /erased/);
+    }
+    for (const { place, seq, bytes, isValue } of this.written) {
+      if (isValue) {
+        assert.equal(hex(store.readValue(place, seq, bytes.length)!), hex(bytes));
+        continue;
+      }
       assert.deepEqual(hex(await store.read(place)), hex(bytes));
       latest.set(seq, { place, bytes });
     }
@@ -51,7 +92,8 @@ export class PlaceKeeper {
       assert.deepEqual(found?.place, place, `place of sequence ${seq}`);
       assert.equal(hex(found!.bytes), hex(bytes));
     }
-    for (const seq of [0, 2 ** 53 - 2]) if (!latest.has(seq)) assert.equal(await store.find(seq), undefined);
+    for (const seq of [0, 2 ** 53 - 2, ...this.erased.map(({ seq }) => seq)])
+      if (!latest.has(seq)) assert.equal(await store.find(seq), undefined);
     const seqs = [0, ...latest.keys(), 2 ** 53 - 2, ...latest.keys()].reverse();
     const visited: number[] = [];
     await store.findEach(seqs, ({ seq, place, bytes }) => {
@@ -71,6 +113,28 @@ function hex(bytes: Uint8Array): string {
 
 export function sampleJob(seq: number, bytesMax = 300): Uint8Array {
   return sampleBytes(seededRandom(seq)() % bytesMax, seq);
+}
+
+export function sampleValue(seq: number, bytesMax: number): Uint8Array {
+  return sampleBytes(1024 + (seededRandom(seq)() % (bytesMax - 1024)), seq + 1_000_000);
+}
+
+export function keepIf(isKept: (record: ArchivedRecord) => boolean): KeepRecords {
+  return async (records) => records.map(isKept);
+}
+
+/** Describes records briefly enough for a readable failure. */
+export function summarize(records: readonly ArchivedRecord[]): string[] {
+  return records.map(
+    ({ place, seq, bytes, isValue }) =>
+      `${isValue ? "value" : "job"} ${seq} at ${place.segment}/${place.offset}: ${checksum(bytes)}`,
+  );
+}
+
+export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
 }
 
 /** Tests that every `ArchiveStore` must pass. */
@@ -254,6 +318,106 @@ export function exerciseArchiveStore(name: string, make: () => Promise<ArchiveSt
         assert.deepEqual((await store.find(12))?.place, next);
         await store.close();
       }
+    });
+
+    on("reads values from buffers and files, and only for their owner", async (under) => {
+      let store = await fresh(under);
+      const keeper = new PlaceKeeper(4_000_000);
+      keeper.appendJobs(store, 1, 30, 40_000);
+      keeper.append(store, 31, new Uint8Array(3_000_000).fill(31), true);
+      keeper.appendJobs(store, 32, 50, 100_000);
+      const [{ place, bytes }, job] = keeper.written;
+      const check = async (): Promise<void> => {
+        const read = keeper.written
+          .filter(({ isValue }) => isValue)
+          .map((value) =>
+            summarize([{ ...value, bytes: store.readValue(value.place, value.seq, value.bytes.length)! }]),
+          );
+        assert.deepEqual(read.flat(), summarize(keeper.written.filter(({ isValue }) => isValue)));
+        assert.throws(() => store.readValue(place, 2, bytes.length), { name: "ArchiveDamaged" });
+        assert.throws(() => store.readValue(place, 1, bytes.length - 1), { name: "ArchiveDamaged" });
+        assert.throws(() => store.readValue(job.place, 1, job.bytes.length), { name: "ArchiveDamaged" });
+        assert.equal(await store.find(31), undefined);
+        const between = (values: boolean) => collect(store.recordsBetween(place, keeper.end, { values }));
+        assert.deepEqual(summarize(await between(true)), summarize(keeper.written));
+        assert.deepEqual(summarize(await between(false)), summarize(keeper.written.filter(({ isValue }) => !isValue)));
+      };
+      await check();
+      await store.sync();
+      await store.close();
+      store = await under.open();
+      await store.rewindTo(keeper.end);
+      await store.warm(keeper.written.map(({ place, bytes }) => ({ place, length: bytes.length })));
+      await store.warm([{ place: { segment: 99, offset: 0 }, length: 5 }]);
+      await check();
+      await store.close();
+    });
+
+    on("compacts any segment, again and again, and keeps the other records at their places", async (under) => {
+      let store = await fresh(under);
+      const keeper = new PlaceKeeper(70_000);
+      keeper.appendJobs(store, 1, 36);
+      const last = keeper.end.segment;
+      const before = store.bytes;
+      await keeper.compact(store, 2, ({ seq, isValue }) => seq % 5 === 0 || (!isValue && seq % 2 === 0));
+      await keeper.compact(store, 1, () => false);
+      await keeper.check(store);
+      await keeper.compact(store, 2, ({ isValue }) => !isValue);
+      await keeper.compact(store, last, ({ seq }) => seq === 36);
+      keeper.end = { segment: last + 1, offset: 0 };
+      await keeper.drop(store, [3]);
+      const check = async (): Promise<void> => {
+        await keeper.check(store);
+        const all = store.recordsBetween({ segment: 0, offset: 0 }, keeper.end, { values: true });
+        assert.deepEqual(summarize(await collect(all)), summarize(keeper.written));
+        assert.deepEqual(
+          store.segments(),
+          Array.from({ length: last }, (_, i) => i + 1).filter((number) => number !== 3),
+        );
+        for (const number of store.segments()) {
+          const kept = keeper.written.filter(({ place }) => place.segment === number);
+          const sizes = kept.map(({ bytes }) => bytes.length + archiveRecordOverheadBytes);
+          assert.equal(
+            store.storedBytes(number),
+            sizes.reduce((sum, size) => sum + size, 0),
+          );
+        }
+        assert.ok(store.segmentBytes(1) < 2 * 4096 && store.bytes < before / 2);
+      };
+      await check();
+      await store.sync();
+      await store.close();
+      store = await under.open();
+      await store.rewindTo(keeper.end);
+      await check();
+      await store.close();
+    });
+
+    on("leaves a gap before a record that is appended beyond the end", async (under) => {
+      let store = await fresh(under);
+      const keeper = new PlaceKeeper(1_000_000);
+      const skip = (segment: number, offset: number): void => {
+        keeper.erased.push({ place: keeper.end, seq: 99, bytes: new Uint8Array(0), isValue: true });
+        keeper.end = { segment, offset };
+      };
+      for (const [seq, distance] of [24, 25, 4000, 9000, 100_000].entries()) {
+        skip(1, keeper.end.offset + distance);
+        keeper.appendJobs(store, seq + 1, seq + 1);
+      }
+      keeper.end = { segment: 3, offset: 0 };
+      skip(5, 50_000);
+      keeper.appendJobs(store, 10, 10);
+      skip(5, 200_000);
+      store.skipTo(keeper.end);
+      await keeper.check(store);
+      await store.sync();
+      await store.close();
+      store = await under.open();
+      await store.rewindTo(keeper.end);
+      assert.deepEqual(store.segments(), [1, 5]);
+      keeper.appendJobs(store, 11, 11);
+      await keeper.check(store);
+      await store.close();
     });
 
     on("starts at the segment that the engine chooses, and rejects records with a wrong place", async (under) => {

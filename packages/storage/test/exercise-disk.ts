@@ -52,6 +52,17 @@ export function exerciseDisk(
       await file.close();
     });
 
+    on("reads into a given buffer, and opens files on the calling thread", async (disk) => {
+      await writeWholeFile(disk, "a", sampleBytes(10, 1));
+      const into = new Uint8Array(64);
+      const file = disk.openSync("a");
+      assert.equal(file.sizeSync(), 10);
+      assert.equal(file.readSync(4, 20, into).length, 6);
+      assert.deepEqual([...into.subarray(0, 6)], [...sampleBytes(10, 1).subarray(4)]);
+      file.closeSync();
+      assert.throws(() => disk.openSync("b"), { code: "ENOENT" });
+    });
+
     on("the result of a read does not change with the file", async (disk) => {
       const file = await disk.open("a", "create");
       file.writeSync([sampleBytes(64, 1)], 0);

@@ -11,7 +11,7 @@ export function open(disk: SimulatedDisk): Promise<Storage> {
   return openStorage({ disk, random, segmentBytes: 16_384, archiveReserveBytes: 0 });
 }
 
-/** Creates a node with some data: three log segments, two snapshots and complete archive segments. */
+/** Creates a node with some data: three log segments, two snapshots, and archive segments with values and gaps. */
 export async function sampleNode(clean = true): Promise<{ disk: SimulatedDisk; keeper: PlaceKeeper }> {
   const disk = new SimulatedDisk({ random: seededRandom(1) });
   const storage = await open(disk);
@@ -25,6 +25,9 @@ export async function sampleNode(clean = true): Promise<{ disk: SimulatedDisk; k
   const keeper = new PlaceKeeper(2500);
   await storage.archive.rewindTo({ segment: 1, offset: 0 });
   for (let seq = 1; seq <= 50; seq++) keeper.append(storage.archive, seq, sampleJob(seq));
+  keeper.appendJobs(storage.archive, 51, 56, 1100);
+  await keeper.drop(storage.archive, [2]);
+  await keeper.compact(storage.archive, keeper.end.segment - 1, ({ isValue }) => isValue);
   await storage.archive.sync();
   for (const index of [10, 20]) await putSnapshot(storage.snapshots, index, 1, sampleChunks(3, 500, index));
   if (clean) await storage.close();

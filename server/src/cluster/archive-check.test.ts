@@ -6,7 +6,7 @@ import { ArchiveCheck } from "./archive-check.js";
 test("dropped segments are missed only by a state that has heard of the leader", async () => {
   const engine = { appliedTerm: 2, archiveEnd: { segment: 1, offset: 0 }, archiveSegments: [{ number: 1, jobs: 2 }] };
   const raft = { leaderId: 1, term: 3, appliedIndex: 5, commitIndex: 5 };
-  const archive = { recordsIn: () => 0, hold: () => () => {}, async *records() {} };
+  const archive = { recordsIn: () => 0, async *records() {} };
   const damaged = vi.fn();
   const clock = new ManualClock();
   const given = [archive, { replica: { engine }, raft }, damaged, clock] as unknown;
@@ -30,7 +30,7 @@ test("a check that meets a full disk is repeated soon, and daily once it has suc
       throw new DiskFull();
     });
   const clock = new ManualClock();
-  const given = [{ hold: () => () => {}, records }, { replica: { engine }, raft }, vi.fn(), clock] as unknown;
+  const given = [{ records }, { replica: { engine }, raft }, vi.fn(), clock] as unknown;
   const check = new ArchiveCheck(...(given as ConstructorParameters<typeof ArchiveCheck>));
   clock.advance(2000);
   await clock.whenTimerIsSet(2000);

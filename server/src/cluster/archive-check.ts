@@ -1,4 +1,4 @@
-// Scrubs the archive of finished jobs after each start and once a day, so that a node in a cluster finds lost or
+// Scrubs the archive after each start and once a day, so that a node in a cluster finds lost or
 // corrupt records, and repairs itself, before a client asks for them.
 import type { Reads } from "@corvo/engine";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
@@ -12,7 +12,7 @@ const pauseMs = 100;
 const firstMs = 2000;
 const periodMs = 24 * 60 * 60_000;
 
-type Archive = Pick<Storage["archive"], "records" | "hold" | "recordsIn">;
+type Archive = Pick<Storage["archive"], "records" | "recordsIn">;
 
 /** Reads the whole archive in the background. The archive itself reports corrupt records to `onArchiveDamaged`. */
 export class ArchiveCheck {
@@ -61,19 +61,13 @@ export class ArchiveCheck {
   }
 
   private async readAll(signal: AbortSignal): Promise<void> {
-    const { archive } = this;
-    const { engine } = this.opened.replica;
-    const release = archive.hold();
-    try {
-      let bytes = 0;
-      for await (const record of archive.records(engine.archiveEnd)) {
-        bytes += record.bytes.length;
-        if (bytes < (bytesPerSecond * pauseMs) / 1000) continue;
-        bytes = 0;
-        await sleepOrAbort(this.clock, pauseMs, signal);
-      }
-    } finally {
-      release();
+    let bytes = 0;
+    // It does not hold the archive, because a pass over a large backlog would delay reclaiming for hours.
+    for await (const item of this.archive.records(this.opened.replica.engine.archiveEnd)) {
+      if ("bytes" in item) bytes += item.bytes.length;
+      if (bytes < (bytesPerSecond * pauseMs) / 1000) continue;
+      bytes = 0;
+      await sleepOrAbort(this.clock, pauseMs, signal);
     }
   }
 }

@@ -1,13 +1,13 @@
 // The wire format of a snapshot transfer between nodes: a header, the archive records that the follower lacks, the
 // chunks of the snapshot, and an end marker.
 import type { OfferedSnapshot, SnapshotTransfer } from "@corvo/replica";
-import type { ArchivePlace } from "@corvo/storage";
+import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
 
 /** The parts of a copy, in this order. Each is preceded by its kind (u8) and its length (u32, little-endian). */
 const part = {
   /** JSON with the snapshot's metadata and Raft's frame. */
   head: 1,
-  /** A finished job: segment (u32), offset (u32), bytes. */
+  /** An item of the archive: its type (u8, see `itemTypes`), segment (u32), offset (u32), sequence (f64), bytes. */
   record: 2,
   /** Part of the snapshot. */
   chunk: 3,
@@ -15,9 +15,11 @@ const part = {
   end: 4,
 } as const;
 
+const itemTypes = { job: 1, value: 2, skip: 3 } as const;
+
 const headBytes = 5;
-const placeBytes = 8;
-/** Longer than any archived job or chunk of a snapshot. */
+const itemHeadBytes = 17;
+/** Longer than any record of the archive or chunk of a snapshot. */
 const partBytesMax = 64 * 1024 * 1024;
 /** Small parts are sent together. */
 const groupBytes = 256 * 1024;
@@ -55,14 +57,36 @@ async function* partsOf({ meta, records, chunks }: SnapshotTransfer, frame: Uint
   const head: CopyHead = { index, term, conf: toHex(conf), history: history && toHex(history), frame: toHex(frame) };
   const text = Buffer.from(JSON.stringify(head));
   yield [start(part.head, text.length), text];
-  for await (const { place, bytes } of records) {
-    const at = Buffer.allocUnsafe(placeBytes);
-    at.writeUInt32LE(place.segment, 0);
-    at.writeUInt32LE(place.offset, 4);
-    yield [start(part.record, placeBytes + bytes.length), at, bytes];
+  for await (const item of records) {
+    if ("skipTo" in item) yield [start(part.record, itemHeadBytes), itemHead(itemTypes.skip, item.skipTo, 0)];
+    else {
+      const { place, seq, bytes, isValue } = item;
+      const type = isValue ? itemTypes.value : itemTypes.job;
+      yield [start(part.record, itemHeadBytes + bytes.length), itemHead(type, place, seq), bytes];
+    }
   }
   for await (const chunk of chunks) yield [start(part.chunk, chunk.length), chunk];
   yield [start(part.end, 0)];
+}
+
+function itemHead(type: number, { segment, offset }: ArchivePlace, seq: number): Buffer {
+  const bytes = Buffer.allocUnsafe(itemHeadBytes);
+  bytes[0] = type;
+  bytes.writeUInt32LE(segment, 1);
+  bytes.writeUInt32LE(offset, 5);
+  bytes.writeDoubleLE(seq, 9);
+  return bytes;
+}
+
+function decodeItem(body: Buffer): ArchiveItem {
+  const place = { segment: body.readUInt32LE(1), offset: body.readUInt32LE(5) };
+  if (body[0] === itemTypes.skip) return { skipTo: place };
+  return {
+    place,
+    seq: body.readDoubleLE(9),
+    bytes: body.subarray(itemHeadBytes),
+    isValue: body[0] === itemTypes.value,
+  };
 }
 
 function start(kind: number, length: number): Buffer {
@@ -89,12 +113,8 @@ export async function decodeSnapshot(
   async function* all(kind: number): AsyncGenerator<Buffer> {
     for (; !next.done && next.value.kind === kind; next = await parts.next()) yield next.value.body;
   }
-  async function* records(): AsyncGenerator<{ place: ArchivePlace; bytes: Uint8Array }> {
-    for await (const body of all(part.record))
-      yield {
-        place: { segment: body.readUInt32LE(0), offset: body.readUInt32LE(4) },
-        bytes: body.subarray(placeBytes),
-      };
+  async function* records(): AsyncGenerator<ArchiveItem> {
+    for await (const body of all(part.record)) yield decodeItem(body);
   }
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield* all(part.chunk);

@@ -1,28 +1,36 @@
 // Implements `ArchiveStore`. It coordinates the other files in this folder.
 
-import type { Disk, DiskFile } from "../disk/disk.js";
+import { type Disk, type DiskFile, isNoSpace } from "../disk/disk.js";
 import type { FailpointHook } from "../disk/failpoints.js";
 import { DiskFull, type DiskPressure, type SpaceReserve } from "../disk/space.js";
 import type { StorageIdentity } from "../format/identity.js";
-import { encodeSegmentHeader, recordHeaderBytes, seedOf, segmentHeaderBytes } from "../format/segment.js";
+import { encodeSegmentHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import {
   ArchiveDamaged,
   type ArchivedRecord,
   type ArchiveExport,
+  type ArchiveItem,
+  type ArchiveLocation,
   type ArchivePlace,
   type ArchiveStore,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
+  type ExportOptions,
+  type KeepRecords,
+  restOfSegment,
   type VisitRecord,
 } from "./archive-store.js";
-import { FileCache } from "./file-cache.js";
+import { writeCompacted } from "./compaction.js";
+import { emptyTombstones, readDropped, saveDropped, tombstonePath } from "./dropped.js";
+import { ArchiveFileReader, mismatchOf } from "./file-reader.js";
 import { ArchiveFiles } from "./files.js";
 import { writeFooter } from "./footer.js";
-import { ArchiveLookup, type FinishedSegment } from "./lookup.js";
-import { readDroppedMark } from "./marks.js";
-import { checkedRecords, readRecords } from "./records.js";
-import { openFinished, rebuildFooter, recreateTail, removeSegmentsFrom, reopenTail } from "./recovery.js";
-import { archiveDirectory, archiveSegmentIdentity } from "./scan.js";
+import { ArchiveLookup } from "./lookup.js";
+import { readItems } from "./records.js";
+import { openFinished, rebuildFooter, removeSegments, reopenTail } from "./recovery.js";
+import { archiveDirectory, archiveSegmentIdentity, archiveSegmentSeed } from "./scan.js";
+import { type Segment, SegmentSet, segmentMissing } from "./segment-set.js";
+import { Semaphore } from "./semaphore.js";
 import { ArchiveTail } from "./tail.js";
 
 export interface ArchiveSegmentsOptions {
@@ -41,13 +49,13 @@ export interface ArchiveSegmentsOptions {
   onDamaged?: (error: ArchiveDamaged) => void;
 }
 
-/** The most files that stay open for reads. */
-const openFilesMax = 64;
+/** Above this many bytes in buffers, `backPressure` asks callers to wait. */
+const backlogBytesMax = 16 * 1024 * 1024;
 
 /**
- * Stores finished jobs in segment files. `append` only copies into a buffer. Everything else happens in the thread
- * pool, one step after the other: writing, finishing a segment with its footer, syncing and dropping. After a failed
- * step, the archive stops for good.
+ * Stores finished jobs and values in segment files. `append` only copies into a buffer. Everything else happens in the
+ * thread pool, one step after the other: writing, finishing a segment with its footer, syncing and dropping. After a
+ * failed step, the archive stops for good. A compaction runs beside the steps, and needs one only to replace the file.
  *
  * A full disk does not count as a failure. When the reserve is used up too, records stay in their buffers, where `find`
  * and `read` see them, until `refill` finds room or their segment is dropped. Nothing can be lost meanwhile: `sync`
@@ -55,28 +63,17 @@ const openFilesMax = 64;
  * again.
  */
 export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserve {
-  declare skipTo: ArchiveStore["skipTo"];
-  declare backPressure: ArchiveStore["backPressure"];
-  declare written: ArchiveStore["written"];
-  declare readValue: ArchiveStore["readValue"];
-  declare warm: ArchiveStore["warm"];
-  declare compact: ArchiveStore["compact"];
-  declare segments: ArchiveStore["segments"];
-  declare storedBytes: ArchiveStore["storedBytes"];
-  declare segmentBytes: ArchiveStore["segmentBytes"];
-  declare location: ArchiveStore["location"];
+  readonly location: ArchiveLocation;
   readonly #files: ArchiveFiles;
-  /** Files that are open for reads. */
-  readonly #cache: FileCache;
+  readonly #segments: SegmentSet;
   readonly #lookup: ArchiveLookup;
-  readonly #finished = new Map<number, FinishedSegment>();
-  #tail: ArchiveTail | undefined;
-  /** The segments whose last records are still in buffers, by number. This includes the open segment. */
-  readonly #tails = new Map<number, ArchiveTail>();
-  /** The highest segment that was ever dropped, or 0. */
-  #lastDropped = 0;
-  /** Readers that need all segments. `dropSegments` waits for them. */
-  readonly #holds = new Set<Promise<void>>();
+  readonly #reader: ArchiveFileReader;
+  /** The segment that receives the next record. It has no tail until something is appended to it. */
+  #openNumber = 1;
+  /** Readers that need all records. `dropSegments` and `compact` wait for them. */
+  #holds = 0;
+  readonly #waitingForHolds: (() => void)[] = [];
+  readonly #compactions = new Semaphore(1);
   #steps: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
   /** Whether records wait in memory because the disk is full. */
@@ -86,19 +83,11 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
 
   private constructor(private readonly options: ArchiveSegmentsOptions) {
     const { disk, identity, directory = archiveDirectory, reserveBytes = archiveSegmentBytesMax } = options;
-    this.#files = new ArchiveFiles(disk, directory, identity, reserveBytes);
-    this.#cache = new FileCache(disk, openFilesMax);
-    const tail = (): ArchiveTail | undefined => this.#tail;
-    this.#lookup = new ArchiveLookup({
-      get tail() {
-        return tail();
-      },
-      tails: this.#tails,
-      finished: this.#finished,
-      files: this.#cache,
-      path: (number) => this.#files.path(number),
-      rebuild: (segment) => this.#rebuild(segment),
-    });
+    this.location = { directory, clusterId: identity.clusterId, shard: identity.shard };
+    this.#files = new ArchiveFiles(disk, this.location, reserveBytes);
+    this.#segments = new SegmentSet(this.#files, (segment) => this.#rebuild(segment));
+    this.#lookup = new ArchiveLookup(this.#segments);
+    this.#reader = new ArchiveFileReader(disk, this.location);
   }
 
   static async open(options: ArchiveSegmentsOptions): Promise<ArchiveSegments> {
@@ -111,15 +100,30 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   }
 
   get bytes(): number {
-    let sum = 0;
-    for (const segment of this.#finished.values()) sum += segment.recordsBytes;
-    return sum + (this.#tail?.end ?? 0);
+    let sum = this.#segments.tail === undefined ? 0 : this.segmentBytes(this.#openNumber);
+    for (const number of this.#segments.finished.keys()) sum += this.segmentBytes(number);
+    return sum;
+  }
+
+  segments(): number[] {
+    const { dropped, tail } = this.#segments;
+    return dropped.othersBetween(1, this.#openNumber - (tail === undefined ? 1 : 0));
+  }
+
+  storedBytes(number: number): number {
+    const segment = this.#segments.get(number);
+    return segment === undefined ? 0 : segment.end - (segment.gaps ?? segment.footer!).erasedBytes;
+  }
+
+  segmentBytes(number: number): number {
+    const segment = this.#segments.get(number);
+    return segment === undefined ? 0 : segment.end - (segment.gaps ?? segment.footer!).holeBytes;
   }
 
   /** The appended bytes that the operating system does not have yet. */
   get backlogBytes(): number {
     let sum = 0;
-    for (const tail of this.#tails.values()) sum += tail.backlogBytes;
+    for (const tail of this.#segments.tails.values()) sum += tail.backlogBytes;
     return sum;
   }
 
@@ -136,41 +140,109 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
 
   /** Turns the reserve into free space, for a snapshot that lets the log be deleted. */
   releaseReserve(): Promise<void> {
-    return this.#step(async () => void (await this.#files.releaseReserve()));
+    return this.#step(async () => void (await this.#files.reserve.release()));
   }
 
   async rewindTo(end: ArchivePlace): Promise<void> {
     if (this.#rewound)
       throw new Error("internal error: the store of finished jobs was rolled back twice during startup");
     const files = this.#files;
-    const dropped = await readDroppedMark(files.disk, files.directory, files.identity);
-    this.#lastDropped = typeof dropped === "object" ? dropped.segment : 0;
-    const wasDropped = end.offset > 0 && end.segment <= this.#lastDropped;
+    const segments = this.#segments;
+    const { dropped } = await readDropped(files.disk, this.location);
+    const hasTail = end.offset > 0 && !dropped.has(end.segment);
+    dropped.removeFrom(end.segment);
+    segments.dropped = dropped;
+    if (dropped.isUnsaved) await emptyTombstones(files.disk, this.location);
     // Move the mark back first, because records that are truncated and written again are not durable until the next
     // sync.
     if (await files.disk.exists(`${files.directory}/synced`))
-      await files.markSynced(wasDropped ? { segment: end.segment, offset: 0 } : end);
-    for (const number of await removeSegmentsFrom(files, end, end.offset > 0 && !wasDropped))
-      this.#finished.set(number, await openFinished(files, this.#cache, number));
-    if (end.offset > 0) {
-      const tail = wasDropped ? recreateTail(files, end) : await reopenTail(files, end);
-      this.#tail = tail;
-      this.#tails.set(end.segment, tail);
-      if (wasDropped) await this.#write(tail, () => this.#writeHeader(tail));
-    }
+      await files.markSynced(hasTail ? end : { segment: end.segment, offset: 0 });
+    const isKept = (number: number) =>
+      number < end.segment ? !dropped.has(number) : number === end.segment && hasTail;
+    for (const number of await removeSegments(files, isKept))
+      if (number < end.segment) segments.finished.set(number, await openFinished(files, segments.cache, number));
+    this.#openNumber = Math.max(1, end.segment);
+    const reopened = hasTail ? await reopenTail(files, end) : undefined;
     this.#rewound = true;
+    if (reopened !== undefined) {
+      segments.tail = reopened.tail;
+      segments.tails.set(end.segment, reopened.tail);
+      for (const damage of reopened.damage) this.options.onDamaged?.(damage);
+    } else if (end.offset > 0) {
+      // The snapshot ends in a segment that was dropped later. Replay appends to it and drops it again.
+      this.skipTo(end);
+      this.#flushAll();
+      await this.#step(async () => {});
+    }
   }
 
-  append(place: ArchivePlace, seq: number, bytes: Uint8Array): void {
+  append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue = false): void {
     if (this.#failure !== undefined) throw this.#failure;
-    let tail = this.#tail;
-    if (tail === undefined || tail.number !== place.segment) tail = this.#begin(place.segment);
-    if (place.offset !== tail.end)
-      throw new Error(
-        `internal error: cannot store a finished job in file ${place.segment} at offset ${place.offset}, because the stored jobs end in file ${tail.number} at offset ${tail.end}`,
-      );
-    if (tail.put(seq, bytes)) void this.#write(tail, () => this.#flush(tail, false));
+    let tail = this.#segments.tail;
+    if (tail === undefined || tail.number !== place.segment || tail.end !== place.offset) {
+      this.skipTo(place);
+      tail = this.#segments.tail ?? this.#begin();
+    }
+    if (tail.put(seq, bytes, isValue)) this.#flushFull(tail);
     this.options.failpoint?.("archive.append");
+  }
+
+  skipTo(place: ArchivePlace): void {
+    const { segment, offset } = place;
+    this.#assertReady();
+    const segments = this.#segments;
+    const end = this.#end;
+    if (isBefore(place, end))
+      throw new Error(
+        `internal error: cannot append to archive segment ${segment} at offset ${offset}, because the archive ends in segment ${end.segment} at offset ${end.offset}`,
+      );
+    if (segment > end.segment) {
+      this.#finishTail();
+      segments.dropped.add(this.#openNumber, segment - 1);
+      this.#openNumber = segment;
+    }
+    if (offset === (segments.tail?.end ?? 0)) return;
+    const tail = segments.tail ?? this.#begin();
+    tail.skipTo(offset);
+    if (offset === restOfSegment) this.#finishTail();
+    else this.#flushFull(tail);
+  }
+
+  backPressure(): Promise<void> | undefined {
+    if (this.backlogBytes <= backlogBytesMax || this.#isStalled || this.#failure !== undefined) return undefined;
+    this.#flushAll();
+    return this.#steps;
+  }
+
+  async written(): Promise<void> {
+    this.#assertReady();
+    if (this.backlogBytes === 0 && !this.#segments.dropped.isUnsaved) return;
+    this.#flushAll();
+    return this.#step(async () => {
+      this.#assertWritten();
+      if (this.#segments.dropped.isUnsaved) await this.#syncFiles();
+    });
+  }
+
+  readValue(place: ArchivePlace, seq: number, length: number): Uint8Array | undefined {
+    this.#assertReady();
+    const { tails, finished, dropped } = this.#segments;
+    const tail = tails.get(place.segment);
+    if (tail === undefined && !finished.has(place.segment) && dropped.has(place.segment)) return undefined;
+    if (tail?.gaps.endOfGapAt(place.offset) !== undefined) return undefined;
+    try {
+      const buffered = tail?.peek(place.offset);
+      if (buffered === undefined) return this.#reader.readValue(place, seq, length);
+      const mismatch = mismatchOf(buffered, seq, length);
+      if (mismatch !== undefined) throw new ArchiveDamaged(place.segment, place.offset, mismatch);
+      return buffered.body;
+    } catch (cause) {
+      return this.#reportDamage(cause);
+    }
+  }
+
+  async warm(values: readonly { place: ArchivePlace; length: number }[]): Promise<void> {
+    if (this.#rewound && !this.#closed) await this.#lookup.warm(values);
   }
 
   async find(seq: number): Promise<{ place: ArchivePlace; bytes: Uint8Array } | undefined> {
@@ -187,79 +259,67 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
 
   async read(place: ArchivePlace): Promise<Uint8Array> {
     this.#assertReady();
-    return (await this.#lookup.read(place).catch(this.#reportDamage)).bytes;
+    const record = await this.#lookup.read(place).catch(this.#reportDamage);
+    if (record === undefined) throw new ArchiveDamaged(place.segment, place.offset, "the record was erased");
+    return record.bytes;
   }
 
-  async *recordsBetween(
-    from: ArchivePlace,
-    to: ArchivePlace,
-  ): AsyncIterable<ArchivedRecord> {
-    this.#assertReady();
-    this.#flushAll();
-    await this.#step(async () => this.#assertWritten()); // Wait until all appended records are in their files.
-    const numbers = [...new Set([...this.#finished.keys(), ...this.#tails.keys()])].filter(
-      (number) => number >= from.segment && number <= to.segment,
-    );
-    for (const number of numbers.sort((a, b) => a - b)) {
-      let offset = number === from.segment ? from.offset : 0;
-      for (;;) {
-        const segment = this.#finished.get(number) ?? this.#tails.get(number);
-        if (segment === undefined) break; // It was dropped in the meantime.
-        const end = number === to.segment ? to.offset : "recordsBytes" in segment ? segment.recordsBytes : segment.end;
-        if (offset >= end) break;
-        const path = this.#files.path(number);
-        const found = await this.#cache
-          .use(path, (file) => readRecords(file, segment, offset, end))
-          .catch(this.#reportDamage);
-        for (const one of found) yield { ...one, isValue: false };
-        offset = found[found.length - 1].next;
-      }
+  async *recordsBetween(from: ArchivePlace, to: ArchivePlace, { values = false } = {}): AsyncIterable<ArchivedRecord> {
+    const end = this.#end;
+    await this.written();
+    try {
+      for await (const items of readItems(this.#segments, from, isBefore(end, to) ? end : to, { values }))
+        for (const item of items) if (!("skipTo" in item)) yield item;
+    } catch (cause) {
+      this.#reportDamage(cause);
     }
   }
 
   async sync(): Promise<void> {
     this.#assertReady();
     this.#flushAll();
-    const end = this.#tail === undefined ? undefined : { segment: this.#tail.number, offset: this.#tail.end };
+    const end = this.#end;
     return this.#step(async () => {
       this.#assertWritten();
       this.options.failpoint?.("archive.beforeSync");
-      await this.#files.sync((file) => this.#openFiles().has(file));
-      if (end !== undefined) await this.#files.markSynced(end);
+      await this.#syncFiles();
+      if (end.segment > 1 || end.offset > 0) await this.#files.markSynced(end);
     });
   }
 
-  recordsIn(segment: number): number {
-    const finished = this.#finished.get(segment);
-    return finished?.footer?.records ?? finished?.index?.count ?? this.#tails.get(segment)?.index.count ?? 0;
+  recordsIn(number: number): number {
+    const segment = this.#segments.get(number);
+    return segment?.footer?.records ?? segment?.index?.count ?? 0;
   }
 
   hold(): () => void {
-    let release: () => void = () => {};
-    const held = new Promise<void>((resolve) => {
-      release = resolve;
-    });
-    this.#holds.add(held);
+    let isHeld = true;
+    this.#holds++;
     return () => {
-      this.#holds.delete(held);
-      release();
+      if (isHeld && --this.#holds === 0) for (const resume of this.#waitingForHolds.splice(0)) resume();
+      isHeld = false;
     };
   }
 
-  async *records(end: ArchivePlace): AsyncIterable<ArchivedRecord> {
-    this.#assertReady();
-    await this.sync();
-    const open = this.#tail;
-    const numbers = [...this.#finished.keys(), ...(open === undefined ? [] : [open.number])].sort((a, b) => a - b);
-    for (const number of numbers) {
-      if (number > end.segment || (number === end.segment && end.offset === 0)) break;
-      const all = number === open?.number ? open.end : (this.#finished.get(number)?.recordsBytes ?? 0);
-      try {
-        yield* checkedRecords(this.#files, number, number === end.segment ? end.offset : all);
-      } catch (cause) {
-        this.#reportDamage(cause);
-      }
+  async *records(end: ArchivePlace, options: ExportOptions = {}): AsyncIterable<ArchiveItem> {
+    const { from = { segment: 1, offset: 0 }, skipDamagedValue } = options;
+    const own = this.#end;
+    // The engine can seal a segment before anything is appended to the next one.
+    const last = { ...end };
+    const to = last.offset === 0 && last.segment > own.segment ? own : last;
+    await this.written();
+    let reached = from;
+    try {
+      for await (const items of readItems(this.#segments, from, to, { values: true, skipDamagedValue }))
+        for (const item of items) {
+          reached = "skipTo" in item ? item.skipTo : item.place;
+          yield item;
+        }
+    } catch (cause) {
+      this.#reportDamage(cause);
     }
+    // The last segment may be dropped or still empty.
+    if (reached.segment < last.segment || (reached === from && isBefore(from, last))) yield { skipTo: last };
   }
 
   /** Reports a reader's error if it is damage, and rethrows it. */
@@ -268,67 +328,151 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     throw cause;
   };
 
-  async dropSegments(segments: readonly number[]): Promise<void> {
-    while (this.#holds.size > 0) await Promise.all(this.#holds);
+  async dropSegments(numbers: readonly number[]): Promise<void> {
+    while (this.#isHeld) await this.#holdsReleased();
     this.#assertReady();
-    const open = this.#tail;
-    if (open !== undefined && segments.includes(open.number)) {
-      // The open segment is being dropped, so the next record starts a new one.
-      this.#tail = undefined;
-      this.#finish(open);
-    }
-    const dropped = segments.filter((number) => this.#finished.has(number));
+    if (numbers.includes(this.#openNumber)) this.#finishTail();
+    const closed = numbers.filter((number) => number >= 1 && number < this.#openNumber);
     return this.#step(async () => {
-      if (dropped.length === 0) return;
-      this.#lastDropped = Math.max(this.#lastDropped, ...dropped);
-      await this.#files.markDropped(dropped, this.#lastDropped);
-      for (const number of dropped) {
-        this.#finished.delete(number);
-        this.#cache.forget(this.#files.path(number));
-        const unwritten = this.#tails.get(number);
-        this.#tails.delete(number);
-        if (unwritten?.file !== undefined) this.#files.addUnsynced(unwritten.file); // This makes `remove` close it.
-        if (unwritten === undefined || unwritten.file !== undefined) await this.#files.remove(number);
-      }
+      const { dropped } = this.#segments;
+      const fresh = [...new Set(closed)].filter((number) => !dropped.has(number));
+      if (fresh.length === 0) return;
+      for (const number of fresh) await this.#segments.change(number, () => this.#bury(number));
       await this.#files.syncDirectory();
+      try {
+        this.#assertWritten();
+        await this.#syncFiles((save) => save());
+      } catch (error) {
+        if (!(error instanceof DiskFull || isNoSpace(error))) throw error;
+        await emptyTombstones(this.#files.disk, this.location); // The next sync saves the list.
+      }
     });
+  }
+
+  /** Forgets a segment, closes its file and renames it to a tombstone. */
+  async #bury(number: number): Promise<void> {
+    const files = this.#files;
+    const { finished, tails, dropped } = this.#segments;
+    const path = files.path(number);
+    if (await files.disk.exists(path))
+      await files.withReserve(() => files.disk.rename(path, tombstonePath(this.location, number)));
+    const unwritten = tails.get(number)?.file;
+    if (unwritten !== undefined) files.addUnsynced(unwritten); // This makes `abandon` close it.
+    finished.delete(number);
+    tails.delete(number);
+    dropped.add(number);
+    this.#reader.closeSegment(number);
+    await files.abandon(number);
+  }
+
+  compact(number: number, keep: KeepRecords): Promise<void> {
+    return this.#compactions.run(async () => {
+      while (this.#isHeld) await this.#holdsReleased();
+      this.#assertOpen();
+      if (number === this.#openNumber) this.#finishTail();
+      await this.#step(async () => {}); // Wait for the segment's footer.
+      const segment = this.#segments.finished.get(number);
+      if (segment === undefined && (number >= this.#openNumber || this.#segments.dropped.has(number))) return;
+      if (segment === undefined) return this.#reportDamage(segmentMissing(number));
+      if (segment.footer === undefined) throw new DiskFull();
+      const { disk } = this.#files;
+      const temporary = `${this.#files.path(number)}.tmp`;
+      try {
+        const compacted = await this.#writeCompacted(segment, temporary, keep);
+        // A backup that has started in the meantime can need records that `keep` has given up since.
+        while (this.#isHeld) await this.#holdsReleased();
+        this.#assertOpen();
+        await this.#step(() => this.#replace(segment, compacted, temporary));
+      } catch (cause) {
+        if (this.#segments.dropped.has(number)) return;
+        this.#reportDamage(isNoSpace(cause) ? new DiskFull() : cause);
+      } finally {
+        if (await disk.exists(temporary)) await disk.remove(temporary);
+      }
+    });
+  }
+
+  async #writeCompacted(segment: Segment, path: string, keep: KeepRecords): Promise<Segment> {
+    const { disk } = this.#files;
+    const source = await disk.open(this.#files.path(segment.number), "read");
+    try {
+      const target = await disk.open(path, "create");
+      try {
+        return await writeCompacted(this.location, segment, { source, target }, (records) => {
+          this.#assertOpen();
+          return keep(records);
+        });
+      } finally {
+        await target.close();
+      }
+    } finally {
+      await source.close();
+    }
+  }
+
+  async #replace(segment: Segment, compacted: Segment, temporary: string): Promise<void> {
+    const { number } = segment;
+    const files = this.#files;
+    if (this.#segments.finished.get(number) !== segment) return; // It was dropped in the meantime.
+    await this.#segments.change(number, async () => {
+      await files.withReserve(() => files.disk.rename(temporary, files.path(number)));
+      this.#segments.finished.set(number, compacted);
+      this.#reader.closeSegment(number);
+    });
+    await files.abandon(number);
+    await files.syncDirectory();
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    for (const resume of this.#waitingForHolds.splice(0)) resume();
     this.#flushAll();
-    await this.#steps;
+    await this.#compactions.run(() => this.#steps);
     try {
       if (this.#failure !== undefined) throw this.#failure;
     } finally {
-      this.#failure ??= new Error("the store of finished jobs has already been closed");
+      this.#failure ??= new Error(alreadyClosed);
       await this.#files.reserve.settled();
-      this.#cache.close();
+      this.#segments.cache.close();
+      this.#reader.close();
       for (const file of new Set([...this.#files.allUnsynced, ...this.#openFiles()])) await file.close();
     }
   }
 
-  /** Returns the files that records are being written to. */
-  #openFiles(): Set<DiskFile> {
-    return new Set([...this.#tails.values()].flatMap((tail) => tail.file ?? []));
+  /** The place of the next record. */
+  get #end(): ArchivePlace {
+    return { segment: this.#openNumber, offset: this.#segments.tail?.end ?? 0 };
   }
 
-  /** Opens the next segment. The previous one gets its footer. */
-  #begin(number: number): ArchiveTail {
-    if (!this.#rewound) throw new Error("rewindTo must be called before records are appended to the archive");
-    const previous = this.#tail;
-    if (previous !== undefined) {
-      if (number < previous.number)
-        throw new Error(
-          `internal error: cannot start file ${number} of finished jobs while file ${previous.number} is still open`,
-        );
-      this.#finish(previous);
-    }
-    const header = encodeSegmentHeader(archiveSegmentIdentity(this.options.identity, number));
-    const tail = new ArchiveTail(number, seedOf(header));
-    this.#tail = tail;
-    this.#tails.set(number, tail);
+  get #isHeld(): boolean {
+    return this.#holds > 0 && !this.#closed;
+  }
+
+  #holdsReleased(): Promise<void> {
+    return new Promise((resolve) => this.#waitingForHolds.push(resolve));
+  }
+
+  /** Returns the files that records are being written to. */
+  #openFiles(): Set<DiskFile> {
+    return new Set([...this.#segments.tails.values()].flatMap((tail) => tail.file ?? []));
+  }
+
+  /**
+   * Syncs the segments, and then saves the list of dropped ones. The order matters, because a segment that replay has
+   * created again leaves that list.
+   */
+  async #syncFiles(attempt = (save: () => Promise<void>) => this.#files.withReserve(save)): Promise<void> {
+    const { dropped } = this.#segments;
+    await this.#files.sync((file) => this.#openFiles().has(file));
+    if (dropped.isUnsaved) await attempt(() => saveDropped(this.#files.disk, this.location, dropped));
+  }
+
+  /** Creates the open segment. */
+  #begin(): ArchiveTail {
+    const tail = new ArchiveTail(this.#openNumber, archiveSegmentSeed(this.location, this.#openNumber));
+    this.#segments.tail = tail;
+    this.#segments.tails.set(tail.number, tail);
     void this.#write(tail, () => this.#writeHeader(tail));
     return tail;
   }
@@ -341,34 +485,31 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     tail.hasHeader = true;
   }
 
-  #finish(tail: ArchiveTail): void {
-    const segment: FinishedSegment = {
-      number: tail.number,
-      seed: tail.seed,
-      recordsBytes: tail.end,
-      footer: undefined,
-      index: tail.index,
-      firstSeqs: undefined,
-    };
-    this.#finished.set(tail.number, segment);
+  /** Gives the open segment its footer, if it has any records. The next record starts a new segment. */
+  #finishTail(): void {
+    const { tail } = this.#segments;
+    if (tail === undefined) return;
+    const { number, seed, end, values, index, gaps } = tail;
+    const segment: Segment = { number, seed, end, values, index, gaps };
+    this.#segments.finished.set(number, segment);
+    this.#segments.tail = undefined;
+    this.#openNumber = number + 1;
     void this.#write(tail, () => this.#flush(tail, true));
     void this.#write(tail, () => this.#writeFooter(tail, segment));
   }
 
-  async #writeFooter(tail: ArchiveTail, segment: FinishedSegment): Promise<void> {
+  async #writeFooter(tail: ArchiveTail, segment: Segment): Promise<void> {
     const file = fileOf(tail);
-    segment.footer = await this.#files.withReserve(() =>
-      writeFooter(file, segmentHeaderBytes + tail.end, tail.index, tail.seed, tail.chain),
-    );
+    segment.footer = await this.#files.withReserve(() => writeFooter(file, tail, tail.seed));
     segment.index = undefined;
-    this.#tails.delete(tail.number);
+    this.#segments.tails.delete(tail.number);
     this.#files.addUnsynced(file); // It is closed after the next sync.
   }
 
   /** Queues a write to a segment. While the disk is full it is left to `#catchUp`, which may also have done it already. */
   #write(tail: ArchiveTail, write: () => Promise<void>): Promise<void> {
     return this.#step(async () => {
-      if (!this.#isStalled && this.#tails.has(tail.number)) await write().catch(this.#stall);
+      if (!this.#isStalled && this.#segments.tails.has(tail.number)) await write().catch(this.#stall);
     });
   }
 
@@ -384,8 +525,8 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   /** Writes what a full disk has held back, as far as there is room now. */
   async #catchUp(): Promise<void> {
     try {
-      for (const tail of [...this.#tails.values()]) {
-        const finished = this.#finished.get(tail.number);
+      for (const tail of [...this.#segments.tails.values()]) {
+        const finished = this.#segments.finished.get(tail.number);
         await this.#writeHeader(tail);
         await this.#flush(tail, true);
         if (finished !== undefined) await this.#writeFooter(tail, finished);
@@ -401,39 +542,41 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   }
 
   #flushAll(): void {
-    for (const tail of this.#tails.values()) void this.#write(tail, () => this.#flush(tail, true));
+    for (const tail of this.#segments.tails.values()) void this.#write(tail, () => this.#flush(tail, true));
   }
 
-  async #flush(tail: ArchiveTail, all: boolean): Promise<void> {
+  #flushFull(tail: ArchiveTail): void {
+    void this.#write(tail, () => this.#flush(tail, false));
+  }
+
+  #flush(tail: ArchiveTail, all: boolean): Promise<void> {
     const file = fileOf(tail);
-    const part = tail.takeUnwritten(all);
-    if (part === undefined) return;
-    try {
-      await this.#files.write(file, part.buffers, segmentHeaderBytes + part.offset);
-    } catch (error) {
-      tail.notWritten(part);
-      throw error;
-    }
-    tail.written(part);
+    return tail.flush(all, (buffers, offset) => this.#files.write(file, buffers, segmentHeaderBytes + offset));
   }
 
   /**
    * Rebuilds a footer while the archive is in use. If the records are damaged, only the caller fails, not the archive.
    */
-  async #rebuild(segment: FinishedSegment): Promise<void> {
+  async #rebuild(segment: Segment): Promise<void> {
     let damaged: ArchiveDamaged | undefined;
-    await this.#step(() =>
-      rebuildFooter(this.#files, this.#cache, segment).catch((error) => {
+    await this.#step(async () => {
+      if (this.#segments.finished.get(segment.number) !== segment) return; // It was compacted or dropped.
+      await rebuildFooter(this.#files, this.#segments.cache, segment).catch((error) => {
         if (!(error instanceof ArchiveDamaged)) throw error;
         damaged = error;
-      }),
-    );
+      });
+    });
     if (damaged !== undefined) throw damaged;
   }
 
   #assertReady(): void {
     if (!this.#rewound) throw new Error("rewindTo must be called before the archive is used");
     if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  #assertOpen(): void {
+    this.#assertReady();
+    if (this.#closed) throw new Error(alreadyClosed);
   }
 
   /** Queues a step. The first step that fails stops the archive, unless the disk was merely full. */
@@ -451,6 +594,12 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     this.#failure = error instanceof Error ? error : new Error(String(error));
     this.options.onFailure?.(this.#failure);
   }
+}
+
+const alreadyClosed = "the store of finished jobs has already been closed";
+
+function isBefore(a: ArchivePlace, b: ArchivePlace): boolean {
+  return a.segment < b.segment || (a.segment === b.segment && a.offset < b.offset);
 }
 
 function fileOf(tail: ArchiveTail): DiskFile {

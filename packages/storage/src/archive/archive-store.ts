@@ -27,7 +27,8 @@ export interface ArchiveStore {
   /**
    * Copies a record into a buffer, from which the thread pool writes it soon after. `seq` is the creation sequence of
    * the finished job, or of the job that owns the value. If `place` lies beyond the end of the archive, everything in
-   * between counts as erased (see `skipTo`). A record never spans two segments.
+   * between counts as erased (see `skipTo`). A record never spans two segments. When the next segment starts, the
+   * previous one gets a footer with the sorted IDs of its finished jobs.
    */
   append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue?: boolean): void;
   /** Moves the end of the archive forward. Skipped segments count as dropped, and skipped offsets become a gap. */
@@ -116,16 +117,37 @@ export interface ArchiveLocation {
   shard: number;
 }
 
-/** Reads the whole archive, for backups. */
+/** An erased part of the archive, which reaches from the end of the previous item to this place. */
+export interface ArchiveSkip {
+  skipTo: ArchivePlace;
+}
+
+/** What a copy of the archive consists of. `copyInto` appends the items to another archive. */
+export type ArchiveItem = ArchivedRecord | ArchiveSkip;
+
+/** The offset for `skipTo` that erases the rest of a segment whose size is not known any more. */
+export const restOfSegment = 0xffff_ffff;
+
+export interface ExportOptions {
+  /** Where to start. The default is the start of the archive. */
+  from?: ArchivePlace;
+  /**
+   * Called for damage that concerns only values, and reaches up to the offset `end`. If it returns true, the copy gets
+   * a gap there. Otherwise the damage is thrown.
+   */
+  skipDamagedValue?: (damage: ArchiveDamaged, end: number) => boolean;
+}
+
+/** Reads the whole archive, for backups, snapshot transfers and the scrub. */
 export interface ArchiveExport {
   /**
-   * Returns and checks every record before `end`, oldest first. Throws `ArchiveDamaged`. Call `hold` first, so that no
-   * segment is dropped.
+   * Returns and checks every record and gap before `end`, oldest first, and leaves out dropped segments. Throws
+   * `ArchiveDamaged`. Without `hold`, records can be erased before they are reached.
    */
-  records(end: ArchivePlace): AsyncIterable<ArchivedRecord>;
-  /** Returns the number of records in a segment, or 0 if its file is missing. */
+  records(end: ArchivePlace, options?: ExportOptions): AsyncIterable<ArchiveItem>;
+  /** Returns the number of finished jobs in a segment, or 0 if its file is missing. */
   recordsIn(segment: number): number;
-  /** Keeps all segments until the returned function is called. `dropSegments` waits until then. */
+  /** Keeps all records until the returned function is called. `dropSegments` and `compact` wait until then. */
   hold(): () => void;
 }
 

@@ -2,9 +2,8 @@
 
 import { type Disk, type DiskFile, isNoSpace } from "../disk/disk.js";
 import { DiskFull } from "../disk/space.js";
-import type { StorageIdentity } from "../format/identity.js";
-import type { ArchivePlace } from "./archive-store.js";
-import { overwriteMark, writeDroppedMark, writeSyncedMark } from "./marks.js";
+import type { ArchiveLocation, ArchivePlace } from "./archive-store.js";
+import { overwriteMark, writeSyncedMark } from "./marks.js";
 import { ArchiveReserve } from "./reserve.js";
 import { archiveSegmentName } from "./scan.js";
 
@@ -12,12 +11,9 @@ import { archiveSegmentName } from "./scan.js";
  * The archive is synced after this many written bytes. A single large sync for a snapshot would delay the small syncs
  * of the log.
  */
-const syncStepBytes = 1024 * 1024;
+export const syncStepBytes = 1024 * 1024;
 
-/**
- * Creates, writes and syncs an archive's files, uses the reserve when the disk is full, and maintains the marks
- * `synced` and `dropped`.
- */
+/** Creates, writes and syncs an archive's files, uses the reserve when the disk is full, and maintains `synced`. */
 export class ArchiveFiles {
   readonly reserve: ArchiveReserve;
   /** The files that have been written since their last sync. */
@@ -25,16 +21,15 @@ export class ArchiveFiles {
   #namesUnsynced = false;
   /** The bytes written since the last sync in `write`. */
   #dirtyBytes = 0;
-  /** The content of the file `synced`, if this process has written it. */
-  #synced: ArchivePlace | undefined;
+  readonly directory: string;
 
   constructor(
     readonly disk: Disk,
-    readonly directory: string,
-    readonly identity: StorageIdentity,
+    readonly location: ArchiveLocation,
     reserveBytes: number,
   ) {
-    this.reserve = new ArchiveReserve(disk, `${directory}/reserve`, reserveBytes);
+    this.directory = location.directory;
+    this.reserve = new ArchiveReserve(disk, `${this.directory}/reserve`, reserveBytes);
   }
 
   path(number: number): string {
@@ -80,12 +75,15 @@ export class ArchiveFiles {
   }
 
   /** Deletes a segment. The deletion is durable after `syncDirectory`. */
-  async remove(number: number): Promise<void> {
-    const path = this.path(number);
-    const unsynced = this.#unsynced.get(path);
-    this.#unsynced.delete(path);
+  remove(number: number): Promise<void> {
+    return this.disk.remove(this.path(number));
+  }
+
+  /** Closes a written file without a sync, because it was dropped or replaced. */
+  async abandon(number: number): Promise<void> {
+    const unsynced = this.unsynced(number);
+    this.#unsynced.delete(this.path(number));
     await unsynced?.close();
-    await this.disk.remove(path);
   }
 
   syncDirectory(): Promise<void> {
@@ -98,7 +96,7 @@ export class ArchiveFiles {
       return await run();
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      if (!(await this.releaseReserve())) throw new DiskFull();
+      if (!(await this.reserve.release())) throw new DiskFull();
     }
     try {
       return await run();
@@ -107,37 +105,10 @@ export class ArchiveFiles {
     }
   }
 
-  /** Frees the space of the reserve. Returns false if it took none. */
-  async releaseReserve(): Promise<boolean> {
-    if (!(await this.reserve.release())) return false;
-    // Dropping segments is the way out of a full disk, so their mark gets its block while there is one.
-    if (!(await this.disk.exists(`${this.directory}/dropped`)))
-      await writeDroppedMark(this.disk, this.directory, this.identity, 0).catch((error) => {
-        if (!isNoSpace(error)) throw error;
-      });
-    return true;
-  }
-
-  #writeMark(write: (how?: typeof overwriteMark) => Promise<void>): Promise<void> {
-    return this.withReserve(write).catch((error) => {
-      if (!(error instanceof DiskFull)) throw error;
-      return write(overwriteMark);
-    });
-  }
-
   markSynced(place: ArchivePlace): Promise<void> {
-    this.#synced = place;
-    return this.#writeMark((how) => writeSyncedMark(this.disk, this.directory, this.identity, place, how));
-  }
-
-  /**
-   * Must be called before segments are deleted: a missing segment without this mark is damage. `last` is the highest
-   * segment that was ever dropped.
-   */
-  async markDropped(numbers: readonly number[], last: number): Promise<void> {
-    await this.#writeMark((how) => writeDroppedMark(this.disk, this.directory, this.identity, last, how));
-    const synced = this.#synced;
-    if (synced !== undefined && numbers.includes(synced.segment))
-      await this.markSynced({ segment: synced.segment + 1, offset: 0 });
+    return this.withReserve(() => writeSyncedMark(this.disk, this.location, place)).catch((error) => {
+      if (!(error instanceof DiskFull)) throw error;
+      return writeSyncedMark(this.disk, this.location, place, overwriteMark);
+    });
   }
 }

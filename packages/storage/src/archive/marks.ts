@@ -1,61 +1,40 @@
-// Two small files tell real damage in the archive from what a crash can leave behind. Everything before the place in
-// `synced` is durable, so damage there is an error. After it, a power cut may have left anything, and replay writes it
-// again. `dropped` tells a deleted segment from a lost one.
+// The file `synced` tells real damage in the archive from what a crash can leave behind. Everything before its place is
+// durable, so damage there is an error. After it, a power cut may have left anything, and replay writes it again.
 
 import { type Disk, readWholeFile, writeWholeFile } from "../disk/disk.js";
 import { DiskFull } from "../disk/space.js";
 import { checksum } from "../format/checksum.js";
-import type { StorageIdentity } from "../format/identity.js";
 import { getU64, putU64 } from "../format/segment.js";
-import type { ArchivePlace } from "./archive-store.js";
+import type { ArchiveLocation, ArchivePlace } from "./archive-store.js";
 
 /** A mark consists of a u64 segment, a u64 offset and a u32 CRC. */
 const markBytes = 20;
 
 export function writeSyncedMark(
   disk: Disk,
-  directory: string,
-  identity: StorageIdentity,
+  location: ArchiveLocation,
   place: ArchivePlace,
   write = writeWholeFile,
 ): Promise<void> {
-  return write(disk, `${directory}/synced`, encodeMark(identity, place));
+  const bytes = new Uint8Array(markBytes);
+  const view = new DataView(bytes.buffer);
+  putU64(view, 0, place.segment);
+  putU64(view, 8, place.offset);
+  view.setUint32(16, checksum(bytes.subarray(0, 16), markSeed(location)), true);
+  return write(disk, `${location.directory}/synced`, bytes);
 }
 
-/**
- * Reads the mark `synced`. Resolves to undefined if nothing was ever synced, or to a string that describes its damage.
- */
-export function readSyncedMark(
+/** Reads the mark. Resolves to undefined if nothing was ever synced, or to a string that describes its damage. */
+export async function readSyncedMark(
   disk: Disk,
-  directory: string,
-  identity: StorageIdentity,
+  location: ArchiveLocation,
 ): Promise<ArchivePlace | string | undefined> {
-  return readMark(disk, `${directory}/synced`, identity);
-}
-
-/**
- * Writes the mark `dropped`, which names the last segment that was deleted. An older snapshot may end in that segment.
- * It is then no error that the segment is missing, because replay deletes it again.
- */
-export function writeDroppedMark(
-  disk: Disk,
-  directory: string,
-  identity: StorageIdentity,
-  segment: number,
-  write = writeWholeFile,
-): Promise<void> {
-  return write(disk, `${directory}/dropped`, encodeMark(identity, { segment, offset: 0 }));
-}
-
-/**
- * Reads the mark `dropped`. Resolves to undefined if no segment was dropped, or to a string that describes its damage.
- */
-export function readDroppedMark(
-  disk: Disk,
-  directory: string,
-  identity: StorageIdentity,
-): Promise<ArchivePlace | string | undefined> {
-  return readMark(disk, `${directory}/dropped`, identity);
+  const bytes = await readWholeFile(disk, `${location.directory}/synced`);
+  if (bytes === undefined) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  if (bytes.length !== markBytes || view.getUint32(16, true) !== checksum(bytes.subarray(0, 16), markSeed(location)))
+    return "the checksum is wrong";
+  return { segment: getU64(view, 0), offset: getU64(view, 8) };
 }
 
 /**
@@ -73,28 +52,7 @@ export async function overwriteMark(disk: Disk, path: string, bytes: Uint8Array)
   }
 }
 
-function encodeMark(identity: StorageIdentity, place: ArchivePlace): Uint8Array {
-  const bytes = new Uint8Array(markBytes);
-  const view = new DataView(bytes.buffer);
-  putU64(view, 0, place.segment);
-  putU64(view, 8, place.offset);
-  view.setUint32(16, checksum(bytes.subarray(0, 16), seedOf(identity)), true);
-  return bytes;
-}
-
-async function readMark(
-  disk: Disk,
-  path: string,
-  identity: StorageIdentity,
-): Promise<ArchivePlace | string | undefined> {
-  const bytes = await readWholeFile(disk, path);
-  if (bytes === undefined) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.length !== markBytes || view.getUint32(16, true) !== checksum(bytes.subarray(0, 16), seedOf(identity)))
-    return "the checksum is wrong";
-  return { segment: getU64(view, 0), offset: getU64(view, 8) };
-}
-
-function seedOf(identity: StorageIdentity): number {
-  return checksum(Buffer.from(`archive ${identity.clusterId} ${identity.shard}`, "latin1"));
+/** Returns the initial value for the checksums of the files `synced` and `dropped`. */
+export function markSeed({ clusterId, shard }: ArchiveLocation): number {
+  return checksum(Buffer.from(`archive ${clusterId} ${shard}`, "latin1"));
 }

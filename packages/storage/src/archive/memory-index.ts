@@ -120,7 +120,7 @@ export class ArchiveIndex {
 }
 
 /** Returns the position of the last value that is at most `value` among the first `count` sorted values, or -1. */
-export function lastAtMost(values: Float64Array | Uint32Array, count: number, value: number): number {
+export function lastAtMost(values: ArrayLike<number>, count: number, value: number): number {
   let low = 0;
   let high = count;
   while (low < high) {

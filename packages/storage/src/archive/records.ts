@@ -1,71 +1,99 @@
-// Reads an archive segment from front to back, for the search index and for backups.
+// Reads an archive from front to back, for the search index, backups and snapshot transfers. Segments can be compacted
+// and dropped meanwhile.
 
-import type { DiskFile } from "../disk/disk.js";
-import { alignmentOf, encodeSegmentHeader, kinds, seedOf, segmentHeaderBytes } from "../format/segment.js";
-import { SegmentReader } from "../format/segment-reader.js";
-import { ArchiveDamaged, type ArchivedRecord, type ArchivePlace } from "./archive-store.js";
-import type { ArchiveFiles } from "./files.js";
-import { archiveSegmentIdentity } from "./scan.js";
+import {
+  ArchiveDamaged,
+  type ArchiveItem,
+  type ArchivePlace,
+  type ExportOptions,
+  restOfSegment,
+} from "./archive-store.js";
+import { bodyDamaged, chainBroken, erasedUntil, hasIntactBody, looksLikeValues, readEntries } from "./entries.js";
+import type { SegmentSet } from "./segment-set.js";
 
-/** A record and the offset of the next one. */
-interface ReadRecord {
-  place: ArchivePlace;
-  bytes: Uint8Array;
-  seq: number;
-  next: number;
+interface ReadOptions extends Pick<ExportOptions, "skipDamagedValue"> {
+  values: boolean;
 }
 
-/** Reads about a megabyte of consecutive records, at least one, between two offsets of a segment. */
-export async function readRecords(
-  file: DiskFile,
-  segment: { number: number; seed: number },
-  offset: number,
-  end: number,
-): Promise<ReadRecord[]> {
-  const { number, seed } = segment;
-  const limit = segmentHeaderBytes + end;
-  const reader = new SegmentReader(file, seed, alignmentOf("archive"), segmentHeaderBytes + offset, limit);
-  const found: ReadRecord[] = [];
-  for (let step = await reader.next(); ; ) {
-    if (step.type !== "record") {
-      const what = step.type === "end" ? "the records end too early" : step.what;
-      throw new ArchiveDamaged(number, step.offset - segmentHeaderBytes, what);
-    }
-    const { record } = step;
-    found.push({
-      place: { segment: number, offset: record.offset - segmentHeaderBytes },
-      bytes: record.body,
-      seq: record.index,
-      next: record.end - segmentHeaderBytes,
-    });
-    const next = record.end >= limit ? undefined : reader.tryNext();
-    if (next === undefined) return found;
-    step = next;
+/** Yields the checked records and the gaps between two places, in batches. They must all be in the files. */
+export async function* readItems(
+  segments: SegmentSet,
+  from: ArchivePlace,
+  to: ArchivePlace,
+  options: ReadOptions,
+): AsyncGenerator<ArchiveItem[]> {
+  const last = to.offset > 0 ? to.segment : to.segment - 1;
+  const numbers = segments.dropped.othersBetween(from.segment, last);
+  // A receiver that has the start of a dropped segment must learn that the rest is erased.
+  if (from.offset > 0 && from.segment <= last && numbers[0] !== from.segment) numbers.unshift(from.segment);
+  for (const number of numbers) {
+    const start = number === from.segment ? from.offset : 0;
+    yield* readSegment(segments, number, start, number === to.segment ? to.offset : restOfSegment, options);
   }
 }
 
-/** Yields all records of a segment before the offset `limit`, and checks their hash chain. */
-export async function* checkedRecords(
-  files: ArchiveFiles,
+async function* readSegment(
+  segments: SegmentSet,
   number: number,
-  limit: number,
-): AsyncIterable<ArchivedRecord> {
-  const file = await files.disk.open(files.path(number), "read");
-  try {
-    const seed = seedOf(encodeSegmentHeader(archiveSegmentIdentity(files.identity, number)));
-    const reader = new SegmentReader(file, seed, 1, segmentHeaderBytes, segmentHeaderBytes + limit);
-    let chain = seed;
-    while (reader.offset < segmentHeaderBytes + limit) {
-      const step = reader.tryNext() ?? (await reader.next());
-      const offset = (step.type === "record" ? step.record.offset : step.offset) - segmentHeaderBytes;
-      if (step.type !== "record")
-        throw new ArchiveDamaged(number, offset, step.type === "damaged" ? step.what : "records are missing");
-      if (step.record.chain !== chain || step.record.kind !== kinds.archived)
-        throw new ArchiveDamaged(number, offset, "a record is corrupt or missing, because its checksum does not match");
-      chain = step.record.sum;
-      yield { place: { segment: number, offset }, seq: step.record.index, bytes: step.record.body, isValue: false };
+  start: number,
+  stop: number,
+  { values, skipDamagedValue }: ReadOptions,
+): AsyncGenerator<ArchiveItem[]> {
+  const placeAt = (offset: number): ArchivePlace => ({ segment: number, offset });
+  let offset = start;
+  const skipTo = (end: number): ArchiveItem => {
+    offset = Math.min(end, stop);
+    return { skipTo: placeAt(offset) };
+  };
+  /** The checksum of the record before `offset`, if it was read from the current file. */
+  let chain = start === 0 ? segments.get(number)?.seed : undefined;
+  let generation = start === 0 ? segments.generation : -1;
+  while (offset < stop) {
+    if (generation !== segments.generation) {
+      // The offset may lie in the middle of a gap.
+      ({ generation } = segments);
+      chain = undefined;
+      const end = await segments.endOfGapAt(number, offset);
+      if (end !== undefined) yield [skipTo(end)];
+      continue;
     }
-  } finally {
-    await file.close();
+    const read = await segments.use(number, async (segment, file) => {
+      const limit = Math.min(stop, segment.end);
+      return { segment, entries: offset < limit ? await readEntries(file, segment.seed, offset, limit, values) : [] };
+    });
+    if (read === undefined) {
+      if (offset > 0) yield [skipTo(restOfSegment)];
+      return;
+    }
+    if (generation !== segments.generation) continue;
+    const { segment, entries } = read;
+    if (entries.length === 0 && stop === restOfSegment && offset === segment.end) return;
+    if (entries.length === 0) throw new ArchiveDamaged(number, segment.end, "records are missing");
+    const items: ArchiveItem[] = [];
+    const skipValue = (what: string, end: number): void => {
+      const damage = new ArchiveDamaged(number, offset, what);
+      if (values && skipDamagedValue?.(damage, end) !== true) throw damage;
+      items.push(skipTo(end));
+    };
+    for (const entry of entries) {
+      if (entry.type === "unreadable") {
+        if (!looksLikeValues(entry, segment.values > 0)) throw new ArchiveDamaged(number, offset, entry.what);
+        skipValue(entry.what, entry.end);
+        chain = undefined;
+        continue;
+      }
+      const { type, header, body } = entry;
+      if (type === "footer" || header.chain !== (chain ?? header.chain))
+        throw new ArchiveDamaged(number, offset, chainBroken);
+      chain = header.sum;
+      if (type === "gap") items.push(skipTo(erasedUntil(entry)));
+      else if (type === "value" && !values) offset = entry.end;
+      else if (hasIntactBody(entry, segment.seed)) {
+        items.push({ place: placeAt(offset), seq: header.index, bytes: body, isValue: type === "value" });
+        offset = entry.end;
+      } else if (type === "value") skipValue(bodyDamaged, entry.end);
+      else throw new ArchiveDamaged(number, offset, bodyDamaged);
+    }
+    yield items;
   }
 }

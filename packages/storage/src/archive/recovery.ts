@@ -1,95 +1,88 @@
 // Brings the archive's files back to the state that a snapshot has recorded, at startup.
 
-import { encodeSegmentHeader, headerProblem, seedOf, segmentHeaderBytes } from "../format/segment.js";
+import { headerProblem, kinds, putRecordHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
+import { viewOf } from "../format/segment-reader.js";
 import { ArchiveDamaged, type ArchivePlace } from "./archive-store.js";
 import type { FileCache } from "./file-cache.js";
 import type { ArchiveFiles } from "./files.js";
 import { readFooter, writeFooter } from "./footer.js";
-import type { FinishedSegment } from "./lookup.js";
-import { ArchiveIndex } from "./memory-index.js";
-import { archiveSegmentIdentity, scanArchiveSegment } from "./scan.js";
+import { archiveSegmentIdentity, archiveSegmentSeed, scanArchiveSegment } from "./scan.js";
+import { type Segment, segmentMissing } from "./segment-set.js";
 import { ArchiveTail } from "./tail.js";
 
-/** Deletes the segments from `end` on. Returns the numbers of the earlier segments. */
-export async function removeSegmentsFrom(files: ArchiveFiles, end: ArchivePlace, keepLast: boolean): Promise<number[]> {
+/** Deletes the segments that `isKept` does not want, newest first. Returns the numbers of the others. */
+export async function removeSegments(files: ArchiveFiles, isKept: (number: number) => boolean): Promise<number[]> {
   const numbers = (await files.disk.list(files.directory))
     .filter((name) => /^\d{10}\.seg$/.test(name))
     .map((name) => Number(name.slice(0, 10)))
     .reverse();
-  let removed = false;
-  for (const number of numbers) {
-    if (number < end.segment || (number === end.segment && keepLast)) continue;
-    await files.remove(number);
-    removed = true;
-  }
-  if (removed) await files.syncDirectory();
-  return numbers.filter((number) => number < end.segment);
+  const removed = numbers.filter((number) => !isKept(number));
+  for (const number of removed) await files.remove(number);
+  if (removed.length > 0) await files.syncDirectory();
+  return numbers.filter(isKept);
 }
 
-/** Loads a finished segment at startup, and rebuilds its footer if that is missing. */
-export async function openFinished(files: ArchiveFiles, cache: FileCache, number: number): Promise<FinishedSegment> {
-  const seed = seedOf(encodeSegmentHeader(archiveSegmentIdentity(files.identity, number)));
+/** Loads a finished segment at startup. That reads only the end of its footer, unless the footer has to be rebuilt. */
+export async function openFinished(files: ArchiveFiles, cache: FileCache, number: number): Promise<Segment> {
+  const seed = archiveSegmentSeed(files.location, number);
   const footer = await cache.use(files.path(number), (file) => readFooter(file, seed));
-  const segment: FinishedSegment = {
-    number,
-    seed,
-    recordsBytes: footer === undefined ? 0 : footer.place - segmentHeaderBytes,
-    footer,
-    index: undefined,
-    firstSeqs: undefined,
-  };
-  if (footer === undefined) await rebuildFooter(files, cache, segment);
+  if (footer !== undefined)
+    return { number, seed, end: footer.place - segmentHeaderBytes, values: footer.values, footer };
+  const segment: Segment = { number, seed, end: 0, values: 0 };
+  await rebuildFooter(files, cache, segment);
   return segment;
 }
 
-/** Rebuilds a footer from the records. Throws `ArchiveDamaged` if they are damaged. */
-export async function rebuildFooter(files: ArchiveFiles, cache: FileCache, segment: FinishedSegment): Promise<void> {
+/** Rebuilds a footer from the records. Throws `ArchiveDamaged` if finished jobs are damaged. */
+export async function rebuildFooter(files: ArchiveFiles, cache: FileCache, segment: Segment): Promise<void> {
   const { number, seed } = segment;
   cache.forget(files.path(number));
   const unsynced = files.unsynced(number);
   const file = unsynced ?? (await files.disk.open(files.path(number), "write"));
   try {
-    const scan = await scanArchiveSegment(file, number, files.identity, segment.footer?.place);
-    if (scan.damage !== undefined)
-      throw new ArchiveDamaged(number, scan.damage.offset - segmentHeaderBytes, scan.damage.what);
-    await file.truncate(scan.end);
-    segment.footer = await files.withReserve(() => writeFooter(file, scan.end, scan.index, seed, scan.chain));
-    segment.recordsBytes = scan.end - segmentHeaderBytes;
-    segment.firstSeqs = undefined;
+    const scan = await scanArchiveSegment(file, seed, { limit: segment.footer && segment.end });
+    if (scan.damage !== undefined) throw new ArchiveDamaged(number, scan.damage.offset, scan.damage.what);
+    await file.truncate(segmentHeaderBytes + scan.end);
+    const footer = await files.withReserve(() => writeFooter(file, scan, seed));
+    Object.assign(segment, { footer, end: scan.end, values: scan.values, gaps: scan.gaps, firstSeqs: undefined });
     await file.sync();
   } finally {
     if (unsynced === undefined) await file.close();
   }
 }
 
-/** Opens the last segment, and truncates it to the end that the snapshot has recorded. */
-export async function reopenTail(files: ArchiveFiles, end: ArchivePlace): Promise<ArchiveTail> {
-  const path = files.path(end.segment);
-  if (!(await files.disk.exists(path))) throw new ArchiveDamaged(end.segment, 0, "the segment is missing");
+/**
+ * Opens the last segment, and truncates it to the end that the snapshot has recorded. Values are not checked, and
+ * damage that concerns only values is returned instead of thrown.
+ */
+export async function reopenTail(
+  files: ArchiveFiles,
+  end: ArchivePlace,
+): Promise<{ tail: ArchiveTail; damage: ArchiveDamaged[] }> {
+  const { segment: number } = end;
+  const path = files.path(number);
+  if (!(await files.disk.exists(path))) throw segmentMissing(number);
   const file = await files.disk.open(path, "write");
-  const identity = archiveSegmentIdentity(files.identity, end.segment);
-  const header = headerProblem(await file.read(0, segmentHeaderBytes), identity);
-  const limit = segmentHeaderBytes + end.offset;
-  const { damage, index, chain } = await scanArchiveSegment(file, end.segment, files.identity, limit);
-  const what = header ?? damage?.what;
+  const seed = archiveSegmentSeed(files.location, number);
+  const header = headerProblem(await file.read(0, segmentHeaderBytes), archiveSegmentIdentity(files.location, number));
+  const scan = await scanArchiveSegment(file, seed, { limit: end.offset });
+  const what = header ?? scan.damage?.what;
   if (what !== undefined) {
     await file.close();
-    const offset = Math.max(0, (damage?.offset ?? segmentHeaderBytes) - segmentHeaderBytes);
-    throw new ArchiveDamaged(end.segment, offset, what);
+    throw new ArchiveDamaged(number, scan.damage?.offset ?? 0, what);
   }
-  await file.truncate(limit);
+  if (scan.cutGap !== undefined) {
+    // The gap now has to end where replay appends the next record.
+    const { offset, header } = scan.cutGap;
+    const bytes = new Uint8Array(recordHeaderBytes);
+    const length = end.offset - offset - recordHeaderBytes;
+    scan.chain = putRecordHeader(viewOf(bytes), 0, seed, kinds.gap, 0, length, 0, header.chain);
+    await file.write([bytes], segmentHeaderBytes + offset);
+  }
+  await file.truncate(segmentHeaderBytes + end.offset);
   await file.sync();
-  const tail = new ArchiveTail(end.segment, seedOf(encodeSegmentHeader(identity)), { index, end: end.offset, chain });
+  const tail = new ArchiveTail(number, seed, scan);
   tail.file = file;
   tail.hasHeader = true;
-  return tail;
-}
-
-/**
- * Creates the last segment again, without its records: the snapshot ends in a segment that was dropped later. Replay
- * appends to it and drops it again; nothing reads the missing records until then.
- */
-export function recreateTail(files: ArchiveFiles, end: ArchivePlace): ArchiveTail {
-  const seed = seedOf(encodeSegmentHeader(archiveSegmentIdentity(files.identity, end.segment)));
-  return new ArchiveTail(end.segment, seed, { index: new ArchiveIndex(), end: end.offset, chain: seed });
+  return { tail, damage: scan.damagedValues.map(({ offset, what }) => new ArchiveDamaged(number, offset, what)) };
 }

@@ -1,16 +1,19 @@
 // Names archive segments, and checks one record by record to rebuild its index or find its damage.
 
 import type { DiskFile } from "../disk/disk.js";
-import type { StorageIdentity } from "../format/identity.js";
+import { encodeSegmentHeader, kinds, type SegmentIdentity, seedOf, segmentHeaderBytes } from "../format/segment.js";
+import type { ArchiveLocation } from "./archive-store.js";
 import {
-  alignmentOf,
-  encodeSegmentHeader,
-  kinds,
-  type SegmentIdentity,
-  seedOf,
-  segmentHeaderBytes,
-} from "../format/segment.js";
-import { examineTail, type ReadStep, SegmentReader } from "../format/segment-reader.js";
+  bodyDamaged,
+  chainBroken,
+  erasedUntil,
+  hasIntactBody,
+  looksLikeValues,
+  type RecordEntry,
+  readEntries,
+  type UnreadableEntry,
+} from "./entries.js";
+import { Gaps } from "./gaps.js";
 import { ArchiveIndex } from "./memory-index.js";
 
 /**
@@ -18,89 +21,109 @@ import { ArchiveIndex } from "./memory-index.js";
  */
 export const archiveDirectory = "snapshots/archive";
 
-export interface ArchiveScan {
+/** What a footer summarizes. */
+export interface SegmentContent {
+  /** The finished jobs. */
   index: ArchiveIndex;
-  records: number;
-  /** The end of the last record that is intact and in order. */
+  gaps: Gaps;
+  /** The number of values. */
+  values: number;
+  /** The offset after the last record. */
   end: number;
-  /** The checksum of the last intact record. */
+  /** The checksum of the last record. */
   chain: number;
-  /** Whether the footer's record exists. Its body can still be damaged. */
-  hasFooter: boolean;
-  /** Why the records end before the segment does. */
-  damage?: { record: number; offset: number; what: string };
 }
+
+export interface ScanDamage {
+  /** The number of intact records before it. */
+  record: number;
+  offset: number;
+  what: string;
+  /** The job that owns a damaged value, if the record's header is intact. */
+  seq?: number;
+}
+
+export interface ArchiveScan extends SegmentContent {
+  /** Why the finished jobs cannot all be read. The other fields are incomplete then. */
+  damage?: ScanDamage;
+  damagedValues: ScanDamage[];
+  /** The gap in which the limit lies. `gaps` and `end` stop at the limit. */
+  cutGap?: RecordEntry;
+}
+
+type Owner = Pick<ArchiveLocation, "clusterId" | "shard">;
 
 export function archiveSegmentName(number: number): string {
   return `${String(number).padStart(10, "0")}.seg`;
 }
 
-/** Returns a segment's identity. It has no node ID or salt, so that archive segments are identical on every replica. */
-export function archiveSegmentIdentity(identity: StorageIdentity, number: number): SegmentIdentity {
-  return {
-    purpose: "archive",
-    clusterId: identity.clusterId,
-    nodeId: 0,
-    shard: identity.shard,
-    salt: "0000000000000000",
-    number,
-  };
+/** Returns a segment's identity. It has no node ID or salt, so that a segment can be copied to any replica. */
+export function archiveSegmentIdentity({ clusterId, shard }: Owner, number: number): SegmentIdentity {
+  return { purpose: "archive", clusterId, nodeId: 0, shard, salt: "0000000000000000", number };
 }
 
-/** Reads a segment's records up to the position `limit`, or without one up to the footer or the end of the file. */
+export function archiveSegmentSeed(owner: Owner, number: number): number {
+  return seedOf(encodeSegmentHeader(archiveSegmentIdentity(owner, number)));
+}
+
+/**
+ * Reads a segment's records up to the offset `limit`, or without one up to the footer or the end of the file. The bodies
+ * of values are checked only with `checksValues`.
+ */
 export async function scanArchiveSegment(
   file: DiskFile,
-  number: number,
-  identity: StorageIdentity,
-  limit?: number,
+  seed: number,
+  { limit, checksValues = false }: { limit?: number | undefined; checksValues?: boolean },
 ): Promise<ArchiveScan> {
-  const seed = seedOf(encodeSegmentHeader(archiveSegmentIdentity(identity, number)));
-  const sizeBytes = await file.size();
-  const reader = new SegmentReader(
-    file,
-    seed,
-    alignmentOf("archive"),
-    segmentHeaderBytes,
-    Math.max(sizeBytes, segmentHeaderBytes),
-  );
   const scan: ArchiveScan = {
     index: new ArchiveIndex(),
-    records: 0,
-    end: segmentHeaderBytes,
+    gaps: new Gaps(),
+    values: 0,
+    end: 0,
     chain: seed,
-    hasFooter: false,
+    damagedValues: [],
   };
-  while (limit === undefined || scan.end < limit) {
-    const step = reader.tryNext() ?? (await reader.next());
-    const what = takeRecord(scan, step);
-    if (what !== undefined)
-      scan.damage = { record: step.type === "record" ? step.record.number : step.number, offset: scan.end, what };
-    if (what !== undefined || step.type !== "record" || scan.hasFooter) break;
-  }
-  if (limit !== undefined && scan.end !== limit && scan.damage === undefined) {
-    scan.damage = { record: scan.records, offset: scan.end, what: `records end at ${scan.end}, not at ${limit}` };
-  }
-  if (limit === undefined && scan.damage !== undefined) {
-    // A power cut can leave any part of an unsynced footer, but no intact record after it.
-    const tail = await examineTail(file, scan.end, scan.end + 1, sizeBytes, sizeBytes, seed, alignmentOf("archive"));
-    if (tail.intactAt === undefined) scan.damage = undefined;
+  const stop = limit ?? (await file.size()) - segmentHeaderBytes;
+  const damageAt = (offset: number, what: string): ScanDamage => ({
+    record: scan.index.count + scan.values,
+    offset,
+    what,
+  });
+  const unreadable: [UnreadableEntry, ScanDamage][] = [];
+  let isChained = true;
+  reading: while (scan.end < stop)
+    for (const entry of await readEntries(file, seed, scan.end, stop, checksValues)) {
+      if (entry.type === "unreadable") {
+        // A power cut can leave any part of an unsynced footer, but no intact record after it.
+        if (limit === undefined && entry.end === stop) break reading;
+        unreadable.push([entry, damageAt(entry.offset, entry.what)]);
+        if (entry.kind === kinds.value) scan.values++;
+        scan.end = entry.end;
+        isChained = false;
+        continue;
+      }
+      const { type, offset, header } = entry;
+      if (isChained && header.chain !== scan.chain) scan.damage = damageAt(offset, chainBroken);
+      else if (type === "job" && !hasIntactBody(entry, seed)) scan.damage = damageAt(offset, bodyDamaged);
+      else if (type === "footer" && limit !== undefined) scan.damage = damageAt(offset, "records are missing");
+      if (scan.damage !== undefined || type === "footer") break reading;
+      scan.end = entry.end;
+      scan.chain = header.sum;
+      isChained = true;
+      if (type === "job") scan.index.add(header.index, offset);
+      else if (type === "value") {
+        if (checksValues && !hasIntactBody(entry, seed))
+          scan.damagedValues.push({ ...damageAt(offset, bodyDamaged), seq: header.index });
+        scan.values++;
+      } else if (limit !== undefined && erasedUntil(entry) > limit && entry.end !== limit) {
+        scan.cutGap = entry;
+        scan.gaps.add(offset, limit);
+        scan.end = limit;
+      } else scan.gaps.add(offset, erasedUntil(entry));
+    }
+  for (const [entry, damage] of unreadable) {
+    if (!looksLikeValues(entry, scan.values > 0)) return { ...scan, damage };
+    scan.damagedValues.push(damage);
   }
   return scan;
-}
-
-function takeRecord(scan: ArchiveScan, step: ReadStep): string | undefined {
-  if (step.type === "end") return undefined;
-  if (step.type === "damaged") return step.what;
-  const { record } = step;
-  if (record.chain !== scan.chain) return "a record is corrupt or missing, because its checksum does not match";
-  if (record.kind === kinds.footer) {
-    scan.hasFooter = true;
-    return undefined;
-  }
-  if (record.kind !== kinds.archived) return `an archive cannot contain a record of kind ${record.kind}`;
-  scan.index.add(record.index, record.offset - segmentHeaderBytes);
-  scan.records++;
-  scan.chain = record.sum;
-  scan.end = record.end;
-  return undefined;
 }

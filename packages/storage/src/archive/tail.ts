@@ -3,13 +3,16 @@
 import type { DiskFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { getRecordHeader, kinds, putRecordHeader, recordHeaderBytes } from "../format/segment.js";
-import { archiveSegmentBytesMax } from "./archive-store.js";
+import { viewOf } from "../format/segment-reader.js";
+import { archiveSegmentBytesMax, restOfSegment } from "./archive-store.js";
+import { endlessGapIndex, Gaps, holeBytesOf, recordEndOfGap } from "./gaps.js";
 import { ArchiveIndex } from "./memory-index.js";
+import type { SegmentContent } from "./scan.js";
 
-/** The approximate size of the buffers that go to the thread pool. */
+/** The approximate size of the buffers that go to the thread pool. A larger record gets a buffer of its own. */
 const slabBytes = 256 * 1024;
 /** The number of written buffers that are kept for reuse. */
-const spareSlabsMax = 4;
+const spareSlabsMax = 8;
 
 interface Slab {
   /** The segment offset of the first byte. */
@@ -19,116 +22,139 @@ interface Slab {
   used: number;
 }
 
-export interface UnwrittenPart {
-  offset: number;
-  buffers: Uint8Array[];
-  slabs: Slab[];
-}
+/** Writes consecutive buffers at an offset of the segment. */
+export type WriteBuffers = (buffers: Uint8Array[], offset: number) => Promise<void>;
 
 /** The end of an archive segment that is being written: its index, and the records that are not in the file yet. */
-export class ArchiveTail {
+export class ArchiveTail implements SegmentContent {
   readonly index: ArchiveIndex;
-  /** The offset of the next record. */
+  readonly gaps: Gaps;
+  values: number;
   end: number;
-  /** The checksum of the last record. */
   chain: number;
   file: DiskFile | undefined;
   hasHeader = false;
+  /** The bytes in the buffers. */
+  backlogBytes = 0;
+  /** The buffers that have not been written yet, oldest first. */
+  readonly #slabs: Slab[] = [];
+  /** The last buffer, while it accepts more records. */
   #current: Slab | undefined;
-  #full: Slab[] = [];
-  #writing: Slab[] = [];
-  #spare: Uint8Array[] = [];
+  readonly #spare: Uint8Array[] = [];
 
   constructor(
     readonly number: number,
     readonly seed: number,
-    found?: { index: ArchiveIndex; end: number; chain: number },
+    found?: SegmentContent,
   ) {
     this.index = found?.index ?? new ArchiveIndex();
+    this.gaps = found?.gaps ?? new Gaps();
+    this.values = found?.values ?? 0;
     this.end = found?.end ?? 0;
     this.chain = found?.chain ?? seed;
   }
 
-  get backlogBytes(): number {
-    let sum = this.#current?.used ?? 0;
-    for (const slab of this.#full) sum += slab.used;
-    for (const slab of this.#writing) sum += slab.used;
-    return sum;
-  }
-
   /** Copies a record into the current buffer. Returns true if a buffer has become full and should be written. */
-  put(seq: number, bytes: Uint8Array): boolean {
+  put(seq: number, bytes: Uint8Array, isValue: boolean, bodySum = checksum(bytes, this.seed)): boolean {
     const length = recordHeaderBytes + bytes.length;
     if (this.end + length > archiveSegmentBytesMax)
-      throw new Error(
-        `internal error: a finished job of ${length} bytes does not fit into its file at offset ${this.end}`,
-      );
-    let slab = this.#current;
-    let filled = false;
-    if (slab === undefined || slab.used + length > slab.bytes.length) {
-      if (slab !== undefined) this.#full.push(slab);
-      filled = slab !== undefined;
-      slab = this.#current = this.#newSlab(length);
-    }
-    this.chain = putRecordHeader(
-      slab.view,
-      slab.used,
-      this.seed,
-      kinds.archived,
-      seq,
-      bytes.length,
-      checksum(bytes, this.seed),
-      this.chain,
-    );
-    slab.bytes.set(bytes, slab.used + recordHeaderBytes);
-    slab.used += length;
-    this.index.add(seq, this.end);
+      throw new Error(`internal error: a record of ${length} bytes does not fit into its file at offset ${this.end}`);
+    const previous = this.#current;
+    const slab = this.#putHeader(length, isValue ? kinds.value : kinds.archived, seq, bytes.length, bodySum);
+    slab.bytes.set(bytes, slab.used - bytes.length);
+    if (isValue) this.values++;
+    else this.index.add(seq, this.end);
     this.end += length;
-    return filled;
+    if (length < slabBytes) return previous !== undefined && slab !== previous;
+    this.#current = undefined;
+    return true;
   }
 
-  /** Returns the full buffers for writing, and with `all` also the current one. Returns undefined if there are none. */
-  takeUnwritten(all: boolean): UnwrittenPart | undefined {
-    if (all && this.#current !== undefined) {
-      this.#full.push(this.#current);
-      this.#current = undefined;
+  /** Adds a gap from the current end up to this offset, which can be `restOfSegment`. */
+  skipTo(offset: number): void {
+    const start = this.end;
+    const end = recordEndOfGap(start, offset);
+    const length = end - start - recordHeaderBytes;
+    if (length < 0 || (offset !== restOfSegment && end > archiveSegmentBytesMax))
+      throw new Error(`internal error: archive segment ${this.number} cannot have a gap from ${start} to ${offset}`);
+    // A gap that frees no block is written as zeros, so that it does not split one write into two.
+    const zeros = holeBytesOf(start, offset) === 0 ? length : 0;
+    const index = offset === restOfSegment ? endlessGapIndex : 0;
+    const slab = this.#putHeader(recordHeaderBytes + zeros, kinds.gap, index, length, 0);
+    slab.bytes.fill(0, slab.used - zeros, slab.used);
+    this.gaps.add(start, offset);
+    if (zeros < length) this.leaveUnwritten(end);
+    else this.end = end;
+  }
+
+  /** Moves the end to this offset without writing the bytes before it. Outside a gap, they read as damage. */
+  leaveUnwritten(offset: number): void {
+    const slab = this.#current;
+    if (slab !== undefined) {
+      // Many short runs of records must not take a whole buffer each.
+      const whole = slab.bytes;
+      slab.bytes = whole.slice(0, slab.used);
+      slab.view = viewOf(slab.bytes);
+      this.#recycle(whole);
     }
-    const slabs = this.#full.splice(0);
-    if (slabs.length === 0) return undefined;
-    this.#writing.push(...slabs);
-    return { offset: slabs[0].offset, buffers: slabs.map((slab) => slab.bytes.subarray(0, slab.used)), slabs };
+    this.#current = undefined;
+    this.end = offset;
   }
 
-  written(part: UnwrittenPart): void {
-    this.#writing = this.#writing.filter((slab) => !part.slabs.includes(slab));
-    for (const slab of part.slabs)
-      if (slab.bytes.length === slabBytes && this.#spare.length < spareSlabsMax) this.#spare.push(slab.bytes);
-  }
-
-  /** Takes back a part for which the disk had no room, so that `takeUnwritten` returns it again. */
-  notWritten(part: UnwrittenPart): void {
-    this.#writing = this.#writing.filter((slab) => !part.slabs.includes(slab));
-    this.#full.unshift(...part.slabs);
-  }
-
-  /** Returns a copy of a record that is still in a buffer, or undefined if no buffer has it. */
-  read(offset: number): { seq: number; bytes: Uint8Array } | undefined {
-    for (const slab of [this.#current, ...this.#full, ...this.#writing]) {
-      if (slab === undefined || offset < slab.offset || offset + recordHeaderBytes > slab.offset + slab.used) continue;
-      const at = offset - slab.offset;
-      const header = getRecordHeader(slab.view, at, this.seed);
-      if (header === undefined || at + recordHeaderBytes + header.length > slab.used) return undefined;
-      return {
-        seq: header.index,
-        bytes: slab.bytes.slice(at + recordHeaderBytes, at + recordHeaderBytes + header.length),
-      };
+  /**
+   * Writes the full buffers, and with `all` also the current one. If a write fails, its buffers stay. Calls must not
+   * overlap.
+   */
+  async flush(all: boolean, write: WriteBuffers): Promise<void> {
+    if (all) this.#current = undefined;
+    const slabs = this.#slabs;
+    for (let left = slabs.length - (this.#current === undefined ? 0 : 1); left > 0; ) {
+      let count = 1;
+      while (count < left && slabs[count].offset === slabs[count - 1].offset + slabs[count - 1].used) count++;
+      await write(
+        slabs.slice(0, count).map(({ bytes, used }) => bytes.subarray(0, used)),
+        slabs[0].offset,
+      );
+      for (const { bytes, used } of slabs.splice(0, count)) {
+        this.backlogBytes -= used;
+        this.#recycle(bytes);
+      }
+      left -= count;
     }
-    return undefined;
   }
 
-  #newSlab(length: number): Slab {
-    const spare = length <= slabBytes ? this.#spare.pop() : undefined;
-    const bytes = spare ?? new Uint8Array(Math.max(length, slabBytes));
-    return { offset: this.end, bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), used: 0 };
+  /** Reports whether a record at this offset has not been written yet. */
+  isBuffered(offset: number): boolean {
+    return this.#slabs.length > 0 && offset >= this.#slabs[0].offset;
+  }
+
+  /** Returns a record that is still in a buffer, or undefined. Its bytes are valid until the next `await`. */
+  peek(offset: number): { kind: number; index: number; body: Uint8Array } | undefined {
+    if (!this.isBuffered(offset)) return undefined;
+    const slab = this.#slabs.findLast((one) => one.offset <= offset)!;
+    const start = offset - slab.offset + recordHeaderBytes;
+    const header = start > slab.used ? undefined : getRecordHeader(slab.view, offset - slab.offset, this.seed);
+    if (header === undefined || start + header.length > slab.used) return undefined;
+    return { kind: header.kind, index: header.index, body: slab.bytes.subarray(start, start + header.length) };
+  }
+
+  /** Takes `size` bytes of a buffer, and writes a header at their start. */
+  #putHeader(size: number, kind: number, index: number, length: number, bodySum: number): Slab {
+    let slab = this.#current;
+    if (slab === undefined || slab.used + size > slab.bytes.length) {
+      const spare = size <= slabBytes ? this.#spare.pop() : undefined;
+      // The memory is not cleared, because only the bytes that were filled are written.
+      const bytes = spare ?? new Uint8Array(Buffer.allocUnsafeSlow(Math.max(size, slabBytes)).buffer);
+      slab = this.#current = { offset: this.end, bytes, view: viewOf(bytes), used: 0 };
+      this.#slabs.push(slab);
+    }
+    this.chain = putRecordHeader(slab.view, slab.used, this.seed, kind, index, length, bodySum, this.chain);
+    slab.used += size;
+    this.backlogBytes += size;
+    return slab;
+  }
+
+  #recycle(bytes: Uint8Array): void {
+    if (bytes.length === slabBytes && this.#spare.length < spareSlabsMax) this.#spare.push(bytes);
   }
 }

@@ -108,6 +108,18 @@ describe("simulated disk", () => {
     expect(await disk.freeBytes()).toBe(1000);
   });
 
+  it("a hole takes no space until it is written", async () => {
+    const { disk, file } = await made();
+    disk.capacityBytes = 4096 + 100;
+    file.writeSync([new Uint8Array(100).fill(1)], 10 * 4096);
+    expect(disk.usedBytes).toBe(100);
+    file.writeSync([new Uint8Array(1).fill(1)], 4096);
+    expect(await disk.freeBytes()).toBe(0);
+    expect(() => file.writeSync([new Uint8Array(1)], 0)).toThrow("ENOSPC");
+    await file.truncate(4096);
+    expect(disk.usedBytes).toBe(0);
+  });
+
   it("what is written while a sync is under way is not covered by it", async () => {
     const { disk, file } = await made();
     await disk.syncDirectory("d");

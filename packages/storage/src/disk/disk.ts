@@ -12,6 +12,8 @@ export interface Disk {
    * with EEXIST if it exists.
    */
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile>;
+  /** Opens a file for reading on the calling thread. */
+  openSync(path: string): SyncFile;
   /** Creates a directory and its parents, if needed. Its name is durable after `syncDirectory` of its parent. */
   makeDirectory(path: string): Promise<void>;
   /** Returns the sorted names in a directory, or none if it does not exist. */
@@ -27,6 +29,13 @@ export interface Disk {
   freeBytes(): Promise<number>;
 }
 
+/** A file that is read on the calling thread. */
+export interface SyncFile extends Pick<DiskFile, "readSync"> {
+  sizeSync(): number;
+  closeSync(): void;
+}
+
+/** An open file. A write beyond its end leaves a hole, which reads as zeros and whose whole blocks take no space. */
 export interface DiskFile {
   readonly path: string;
   size(): Promise<number>;
@@ -40,9 +49,9 @@ export interface DiskFile {
   sync(): Promise<void>;
   /** Runs fdatasync on the calling thread, which blocks the event loop. */
   syncNow(): void;
-  /** Reads up to `length` bytes, fewer at the end of the file. */
-  read(position: number, length: number): Promise<Uint8Array>;
-  readSync(position: number, length: number): Uint8Array;
+  /** Reads up to `length` bytes, fewer at the end of the file, into the start of `into` or into a new buffer. */
+  read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
+  readSync(position: number, length: number, into?: Uint8Array): Uint8Array;
   truncate(size: number): Promise<void>;
   close(): Promise<void>;
 }

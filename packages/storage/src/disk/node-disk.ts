@@ -2,7 +2,7 @@
 
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { type Disk, type DiskFile, errorCode } from "./disk.js";
+import { type Disk, type DiskFile, errorCode, type SyncFile } from "./disk.js";
 
 /**
  * Returns the real disk below a root directory. In this package, only this file and `directory-lock.ts` use `node:fs`.
@@ -37,6 +37,10 @@ class NodeDisk implements Disk {
     const flags = mode === "read" ? "r" : mode === "write" ? "r+" : "wx+";
     const fd = await call<number>((done) => fs.open(this.#resolve(name), flags, 0o640, done));
     return new NodeFile(name, fd);
+  }
+
+  openSync(name: string): SyncFile {
+    return new NodeFile(name, fs.openSync(this.#resolve(name), "r"));
   }
 
   async makeDirectory(name: string): Promise<void> {
@@ -99,7 +103,7 @@ async function syncDirectory(fullPath: string): Promise<void> {
   }
 }
 
-class NodeFile implements DiskFile {
+class NodeFile implements DiskFile, SyncFile {
   readonly #fd: number;
 
   constructor(
@@ -111,6 +115,14 @@ class NodeFile implements DiskFile {
 
   async size(): Promise<number> {
     return (await call<fs.Stats>((done) => fs.fstat(this.#fd, done))).size;
+  }
+
+  sizeSync(): number {
+    return fs.fstatSync(this.#fd).size;
+  }
+
+  closeSync(): void {
+    fs.closeSync(this.#fd);
   }
 
   writeSync(buffers: readonly Uint8Array[], position: number): void {
@@ -143,8 +155,8 @@ class NodeFile implements DiskFile {
     fs.fdatasyncSync(this.#fd);
   }
 
-  async read(position: number, length: number): Promise<Uint8Array> {
-    const buffer = Buffer.allocUnsafe(length);
+  async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    const buffer = into ?? Buffer.allocUnsafe(length);
     let filled = 0;
     while (filled < length) {
       const from = filled;
@@ -155,8 +167,8 @@ class NodeFile implements DiskFile {
     return buffer.subarray(0, filled);
   }
 
-  readSync(position: number, length: number): Uint8Array {
-    const buffer = Buffer.allocUnsafe(length);
+  readSync(position: number, length: number, into?: Uint8Array): Uint8Array {
+    const buffer = into ?? Buffer.allocUnsafe(length);
     let filled = 0;
     while (filled < length) {
       const got = fs.readSync(this.#fd, buffer, filled, length - filled, position + filled);

@@ -1,6 +1,6 @@
 // Implements `Disk` in memory, with power cuts, I/O errors and limited space, for tests and the simulator.
 
-import { type Disk, type DiskFile, directoryOf, nameOf } from "./disk.js";
+import { type Disk, type DiskFile, directoryOf, nameOf, type SyncFile } from "./disk.js";
 
 /** One operation on the disk, as faults and delays receive it. */
 export interface DiskOperation {
@@ -28,7 +28,7 @@ export interface DiskFault {
 export interface SimulatedDiskOptions {
   /** Returns uniform unsigned 32-bit numbers from a seeded generator. It is the disk's only source of randomness. */
   random: () => number;
-  /** The most bytes that all files together may have. By default there is no limit. */
+  /** The most bytes that all files together may take, without their holes. By default there is no limit. */
   capacityBytes?: number;
 }
 
@@ -53,6 +53,8 @@ export class SimulatedDisk implements Disk {
   #durable = new Map<string, Entry>([["", "directory"]]);
   /** Unsynced name changes per directory, in order. */
   #pending = new Map<string, ((entries: Map<string, Entry>) => void)[]>();
+  /** The open files. */
+  readonly #handles = new Set<{ path: string; content: SimulatedContent }>();
   #epoch = 0;
   #off = false;
 
@@ -65,6 +67,7 @@ export class SimulatedDisk implements Disk {
   crash(options: { keep: "random" | "none" | "all" } = { keep: "random" }): void {
     const chance = options.keep === "random" ? this.random : undefined;
     this.#epoch++;
+    this.#handles.clear();
     this.#off = false;
     for (const changes of [...this.#pending].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, list]) => list)) {
       const kept = chance !== undefined ? chance() % (changes.length + 1) : options.keep === "all" ? changes.length : 0;
@@ -104,6 +107,12 @@ export class SimulatedDisk implements Disk {
     return [...this.#entries].flatMap(([path, entry]) => (entry === "directory" ? [] : [path])).sort();
   }
 
+  /** Returns the paths of open files that were removed or replaced. A real disk cannot reuse their space yet. */
+  removedButOpen(): string[] {
+    const named = new Set(this.#entries.values());
+    return [...this.#handles].filter(({ content }) => !named.has(content)).map(({ path }) => path);
+  }
+
   /** Returns a copy of the disk on which everything is durable. */
   clone(): SimulatedDisk {
     const other = new SimulatedDisk({ random: this.random, capacityBytes: this.capacityBytes });
@@ -125,6 +134,12 @@ export class SimulatedDisk implements Disk {
     if (found === undefined) throw failure("ENOENT", path);
     if (found === "directory") throw failure("EISDIR", path);
     return this.#handle(path, found, mode === "write");
+  }
+
+  openSync(path: string): SyncFile {
+    const fault = this.#injectFault(this.#operation("read", path, 0, 0));
+    if (fault !== undefined) throw failure(fault.error, path);
+    return this.#handle(path, this.#file(path), false);
   }
 
   async makeDirectory(path: string): Promise<void> {
@@ -183,7 +198,7 @@ export class SimulatedDisk implements Disk {
 
   get usedBytes(): number {
     let sum = 0;
-    for (const entry of this.#entries.values()) if (entry !== "directory") sum += entry.size;
+    for (const entry of this.#entries.values()) if (entry !== "directory") sum += entry.allocatedBytes;
     return sum;
   }
 
@@ -223,7 +238,9 @@ export class SimulatedDisk implements Disk {
     if (fault !== undefined) throw failure(fault.error, path);
   }
 
-  #handle(path: string, content: SimulatedContent, writable: boolean): DiskFile {
+  #handle(path: string, content: SimulatedContent, writable: boolean): DiskFile & SyncFile {
+    const handle = { path, content };
+    this.#handles.add(handle);
     const epoch = this.#epoch;
     let closed = false;
     const alive = (): void => {
@@ -233,7 +250,7 @@ export class SimulatedDisk implements Disk {
     const writeNow = (operation: DiskOperation, buffers: readonly Uint8Array[], position: number): void => {
       if (!writable) throw failure("EBADF", path);
       const fault = this.#injectFault(operation);
-      const room = Math.max(0, content.size + this.capacityBytes - this.usedBytes - position);
+      const room = content.writableBytes(position, operation.bytes, this.capacityBytes - this.usedBytes);
       const allowed = Math.min(fault?.afterBytes ?? (fault === undefined ? operation.bytes : 0), room);
       let at = position;
       for (const buffer of buffers) {
@@ -251,8 +268,22 @@ export class SimulatedDisk implements Disk {
       content.sync(captured);
     };
     const total = (buffers: readonly Uint8Array[]): number => buffers.reduce((sum, buffer) => sum + buffer.length, 0);
+    const read = (position: number, length: number, into?: Uint8Array): Uint8Array => {
+      const bytes = content.read(position, length);
+      into?.set(bytes);
+      return into?.subarray(0, bytes.length) ?? bytes;
+    };
+    const closeSync = (): void => {
+      closed = true;
+      this.#handles.delete(handle);
+    };
     return {
       path,
+      closeSync,
+      sizeSync: () => {
+        alive();
+        return content.size;
+      },
       size: async () => {
         alive();
         return content.size;
@@ -280,17 +311,17 @@ export class SimulatedDisk implements Disk {
         alive();
         syncNow(this.#operation("sync", path, 0, 0), undefined);
       },
-      read: async (position, length) => {
+      read: async (position, length, into) => {
         alive();
         await this.#before("read", path, position, length);
         alive();
-        return content.read(position, length);
+        return read(position, length, into);
       },
-      readSync: (position, length) => {
+      readSync: (position, length, into) => {
         alive();
         const fault = this.#injectFault(this.#operation("read", path, position, length));
         if (fault !== undefined) throw failure(fault.error, path);
-        return content.read(position, length);
+        return read(position, length, into);
       },
       truncate: async (size) => {
         alive();
@@ -298,9 +329,7 @@ export class SimulatedDisk implements Disk {
         alive();
         content.truncate(size);
       },
-      close: async () => {
-        closed = true;
-      },
+      close: async () => closeSync(),
     };
   }
 }
@@ -311,8 +340,17 @@ function failure(code: string, path: string): Error {
 
 /** A power cut keeps or loses whole sectors, unless one is torn. */
 const sectorBytes = 512;
+/** A hole consists of whole blocks. */
+const blockBytes = 4096;
 /** All files share this sector, which is never written. */
 const emptySector = new Uint8Array(sectorBytes);
+
+const blocksBetween = (first: number, end: number): number[] =>
+  Array.from({ length: Math.max(0, end - first) }, (_, i) => first + i);
+const wholeBlocks = (from: number, to: number): number[] =>
+  blocksBetween(Math.ceil(from / blockBytes), Math.floor(to / blockBytes));
+const blocksTouched = (from: number, to: number): number[] =>
+  blocksBetween(Math.floor(from / blockBytes), Math.ceil(to / blockBytes));
 
 /** The bytes of one simulated file: the current content, and the durable content of each sector. */
 export class SimulatedContent {
@@ -327,6 +365,20 @@ export class SimulatedContent {
    */
   #lost = new Map<number, Uint8Array>();
 
+  /** The numbers of the blocks that were never written. */
+  #holes = new Set<number>();
+
+  get allocatedBytes(): number {
+    return this.size - this.#holes.size * blockBytes;
+  }
+
+  /** Returns how many bytes of a write fit if the disk has this much free space. A write into holes fits wholly or not. */
+  writableBytes(position: number, length: number, freeBytes: number): number {
+    const filled = blocksTouched(position, position + length).filter((block) => this.#holes.has(block));
+    const left = freeBytes + (wholeBlocks(this.size, position).length - filled.length) * blockBytes;
+    return filled.length > 0 && left < 0 ? 0 : Math.max(0, this.size + left - position);
+  }
+
   read(position: number, length: number): Uint8Array {
     return this.#bytes.slice(Math.min(position, this.size), Math.min(position + length, this.size));
   }
@@ -337,6 +389,8 @@ export class SimulatedContent {
     this.#ensureCapacity(end);
     this.#remember(Math.min(position, this.size), end);
     this.#bytes.set(bytes, position);
+    for (const block of wholeBlocks(this.size, position)) this.#holes.add(block);
+    if (this.#holes.size > 0) for (const block of blocksTouched(position, end)) this.#holes.delete(block);
     this.size = Math.max(this.size, end);
   }
 
@@ -346,7 +400,7 @@ export class SimulatedContent {
       this.#remember(size, this.size);
       this.#bytes.fill(0, size, this.size);
     }
-    this.size = size;
+    this.#setSize(size);
   }
 
   /** Returns what a sync that starts now will make durable. */
@@ -407,14 +461,24 @@ export class SimulatedContent {
     const other = new SimulatedContent();
     other.#bytes = this.#bytes.slice();
     other.size = this.size;
+    other.#holes = new Set(this.#holes);
     other.#durableSize = this.size;
     return other;
   }
 
   #resize(size: number): void {
     this.#ensureCapacity(size);
-    this.size = size;
+    const before = this.size;
+    this.#setSize(size);
+    // A power cut that undoes a truncation brings the old blocks back.
+    for (const block of wholeBlocks(before, size)) this.#holes.delete(block);
     this.#bytes.fill(0, size);
+  }
+
+  #setSize(size: number): void {
+    for (const block of wholeBlocks(this.size, size)) this.#holes.add(block);
+    for (const block of this.#holes) if ((block + 1) * blockBytes > size) this.#holes.delete(block);
+    this.size = size;
   }
 
   #sector(sector: number): Uint8Array {

@@ -110,15 +110,17 @@ export class SegmentReader {
   }
 }
 
-/** Reads and checks the record at `offset`, or returns a string that describes its damage. */
+/** Reads and checks the record of this kind at `offset`, or returns a string that describes its damage. */
 export async function readRecordAt(
   file: DiskFile,
   offset: number,
   seed: number,
   lengthHint: number,
+  kind: number,
 ): Promise<(RecordHeader & { body: Uint8Array }) | string> {
   const bytes = await file.read(offset, recordHeaderBytes + lengthHint);
   const header = bytes.length < recordHeaderBytes ? undefined : getRecordHeader(viewOf(bytes), 0, seed);
+  if (header !== undefined && header.kind !== kind) return "the record contains something else than expected";
   if (header === undefined || recordHeaderBytes + header.length <= bytes.length) return recordIn(bytes, 0, seed);
   return recordIn(await file.read(offset, recordHeaderBytes + header.length), 0, seed);
 }
@@ -183,7 +185,7 @@ export async function examineTail(
       if (view.getUint8(offset - start + 23) === 0) continue;
       const header = getRecordHeader(view, offset - start, seed);
       if (header === undefined || offset + recordHeaderBytes + header.length > sizeBytes) continue;
-      if (typeof (await readRecordAt(file, offset, seed, header.length)) !== "string")
+      if (typeof (await readRecordAt(file, offset, seed, header.length, header.kind)) !== "string")
         return { usedEnd, intactAt: offset };
     }
   }

@@ -8,7 +8,7 @@
 //     10  u8 purpose            40  u64 segment number       4092  u32 CRC of everything before it
 //     12  u32 shard
 //
-// Archive segments have node 0 and salt 0, because they depend only on the log and are identical on every replica.
+// Archive segments have node 0 and salt 0, so that they can be copied from one replica to another.
 //
 // Records follow, each starting at a multiple of the purpose's alignment. The rest of the file is zero, and 24 zero
 // bytes where a record would start mark the end.
@@ -52,6 +52,10 @@ export const kinds = {
   archived: 16,
   /** The sorted IDs of a finished archive segment. */
   footer: 17,
+  /** A large payload, checkpoint or result in the archive. Its index is the creation sequence of the job that owns it. */
+  value: 18,
+  /** Erased records in the archive. Its body is never written or read (see `archive/gaps.ts`). */
+  gap: 19,
   /** The metadata of a snapshot that this node has written. */
   snapshotMeta: 32,
   /** A chunk of a snapshot. Its index is the chunk's number, counted from 0. */
@@ -64,7 +68,7 @@ export const kinds = {
   backupMeta: 48,
   /** A chunk of a backup's snapshot. Its index is the chunk's number, counted from 0. */
   backupChunk: 49,
-  /** Consecutive finished jobs in a backup. Its index is the number of their archive segment. */
+  /** Consecutive records and gaps of the archive in a backup. Its index is the number of their segment. */
   backupRecords: 50,
   /** The totals of a backup. */
   backupEnd: 51,

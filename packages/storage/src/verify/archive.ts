@@ -1,12 +1,14 @@
 // Checks the archive for `corvo verify`. Only the part that was synced has to be intact.
 
+import { readDropped } from "../archive/dropped.js";
 import { type ArchiveFooter, readFooter } from "../archive/footer.js";
-import { readDroppedMark, readSyncedMark } from "../archive/marks.js";
+import { readSyncedMark } from "../archive/marks.js";
 import {
   type ArchiveScan,
   archiveDirectory,
   archiveSegmentIdentity,
   archiveSegmentName,
+  type ScanDamage,
   scanArchiveSegment,
 } from "../archive/scan.js";
 import type { Disk, DiskFile } from "../disk/disk.js";
@@ -39,14 +41,15 @@ export async function checkArchive(
   }
 }
 
-/** Checks the files `synced` and `dropped`, and that the segment which `synced` points to exists. */
+/** Checks the files `synced` and `dropped`, and that every synced segment exists unless it was dropped. */
 async function checkMarks(
   disk: Disk,
   identity: DirectoryIdentity,
   names: readonly string[],
   report: VerifyReport,
 ): Promise<SyncedMark> {
-  const synced = await readSyncedMark(disk, archiveDirectory, identity);
+  const location = { ...identity, directory: archiveDirectory };
+  const synced = await readSyncedMark(disk, location);
   if (typeof synced === "string")
     report.problems.push({
       path: `${archiveDirectory}/synced`,
@@ -55,23 +58,28 @@ async function checkMarks(
       lost: "nothing: this file only records how much of the archive is synced to disk, and without it the whole archive is checked",
       next: "start the server, which recreates the file",
     });
-  const dropped = await readDroppedMark(disk, archiveDirectory, identity);
-  if (typeof dropped === "string")
+  const { dropped, isDamaged } = await readDropped(disk, location);
+  if (isDamaged)
     report.problems.push({
       path: `${archiveDirectory}/dropped`,
       offset: 0,
-      what: dropped,
+      what: "the checksum is wrong",
       lost: "the record of which segments retention has already deleted",
-      next: "start the server, which recreates the file the next time retention deletes a segment",
+      next: "start the server, which recreates the file",
     });
   // Without a readable mark, the whole archive must be intact.
   if (typeof synced === "string") return { segment: Number.POSITIVE_INFINITY, offset: 0 };
-  if (synced !== undefined && synced.offset > 0 && !names.includes(archiveSegmentName(synced.segment)))
+  if (synced === undefined || isDamaged) return synced;
+  const present = new Set(names);
+  const missing = dropped
+    .othersBetween(1, synced.offset > 0 ? synced.segment : synced.segment - 1)
+    .filter((number) => !present.has(archiveSegmentName(number)));
+  for (const number of missing)
     report.problems.push({
-      path: `${archiveDirectory}/${archiveSegmentName(synced.segment)}`,
+      path: `${archiveDirectory}/${archiveSegmentName(number)}`,
       offset: 0,
       what: "the segment is missing",
-      lost: "the finished jobs in this segment",
+      lost: "the finished jobs in this segment, and the large payloads, checkpoints and results that it contained",
       next: copyOrRestore,
     });
   return synced;
@@ -93,18 +101,35 @@ async function checkSegment(
   const footer = await readFooter(file, seed);
   // After the mark, a power cut may have left anything, because replay writes it again.
   const finished = synced !== undefined && number < synced.segment;
-  const limit = number === synced?.segment ? segmentHeaderBytes + synced.offset : finished ? footer?.place : undefined;
-  const scan = await scanArchiveSegment(file, number, identity, limit);
-  report.files.push({ path, kind: "archive", bytes: await file.size(), records: scan.records });
+  const footerOffset = finished && footer !== undefined ? footer.place - segmentHeaderBytes : undefined;
+  const limit = number === synced?.segment ? synced.offset : footerOffset;
+  const scan = await scanArchiveSegment(file, seed, { limit, checksValues: true });
+  const records = scan.damage?.record ?? scan.index.count + scan.values;
+  report.files.push({ path, kind: "archive", bytes: await file.size(), records });
   if (!finished && limit === undefined) return;
-  const before = `the finished jobs in the first ${scan.records} records of the file are still readable`;
+  const inFile = ({ record, offset, what }: ScanDamage) => ({
+    path,
+    record,
+    offset: segmentHeaderBytes + offset,
+    what,
+  });
+  for (const damage of scan.damagedValues)
+    report.problems.push({
+      ...inFile(damage),
+      lost:
+        damage.seq === undefined
+          ? "the large payloads, checkpoints, results and finished jobs from here up to the next intact record"
+          : `a large payload, checkpoint or result of job number ${damage.seq}, unless that job has been deleted`,
+      next: "start the server. A node of a cluster copies the data from the other nodes. A single node marks an unfinished job as dead when it needs the damaged data; to get that data back, restore a backup",
+    });
+  const before = `the finished jobs in the first ${records} records of the file are still readable`;
   if (header !== undefined) {
     const lost = `it is unknown which jobs are lost; ${before}`;
     report.problems.push({ path, offset: 0, what: header, lost, next: copyOrRestore });
   }
   if (scan.damage !== undefined) {
     const lost = `the finished jobs from this record on; ${before}`;
-    report.problems.push({ path, ...scan.damage, lost, next: copyOrRestore });
+    report.problems.push({ ...inFile(scan.damage), lost, next: copyOrRestore });
     return;
   }
   if (!finished) return; // Its footer is written when the engine starts the next segment.
@@ -112,7 +137,14 @@ async function checkSegment(
     footer === undefined ? "the footer is missing or truncated" : await footerProblem(file, footer, scan, seed);
   if (what === undefined) return;
   const lost = "nothing: the footer can be rebuilt from the records";
-  const problem: VerifyProblem = { path, record: scan.records, offset: scan.end, what, lost, next: withRepair };
+  const problem: VerifyProblem = {
+    path,
+    record: records,
+    offset: segmentHeaderBytes + scan.end,
+    what,
+    lost,
+    next: withRepair,
+  };
   report.problems.push(problem);
   await repairer?.footer(problem, scan, seed);
 }
@@ -124,12 +156,12 @@ async function footerProblem(
   scan: ArchiveScan,
   seed: number,
 ): Promise<string | undefined> {
-  const record = await readRecordAt(file, footer.place, seed, (await file.size()) - footer.place);
+  const record = await readRecordAt(file, footer.place, seed, (await file.size()) - footer.place, kinds.footer);
   if (typeof record === "string") return record.replace("the record", "the footer");
-  const fits =
-    record.kind === kinds.footer &&
-    record.chain === scan.chain &&
-    record.index === scan.records &&
-    footer.records === scan.records;
-  return fits ? undefined : "the footer does not match the records";
+  // The last link of the chain is unknown if the last record is unreadable.
+  const isChained = record.chain === scan.chain || scan.damagedValues.length > 0;
+  const fits = isChained && record.index === footer.records;
+  // A footer that lists more jobs than were found still knows that they existed, so it must stay.
+  if (fits && scan.damagedValues.length > 0) return undefined;
+  return fits && footer.records === scan.index.count ? undefined : "the footer does not match the records";
 }

@@ -4,6 +4,7 @@ import { writeFooter } from "../archive/footer.js";
 import type { ArchiveScan } from "../archive/scan.js";
 import { type Disk, writeWholeFile } from "../disk/disk.js";
 import { type DirectoryIdentity, encodeIdentity } from "../format/identity.js";
+import { segmentHeaderBytes } from "../format/segment.js";
 import { type FoundSlots, HardStateFile, type LogEnd } from "../log/hard-state.js";
 import { eraseTornWrite } from "../log/segment-log-open.js";
 import type { LogScan } from "../log/segment-log-scan.js";
@@ -33,13 +34,13 @@ export class Repairer {
   async footer(problem: VerifyProblem, scan: ArchiveScan, seed: number): Promise<void> {
     const file = await this.disk.open(problem.path, "write");
     try {
-      await file.truncate(scan.end);
-      await writeFooter(file, scan.end, scan.index, seed, scan.chain);
+      await file.truncate(segmentHeaderBytes + scan.end);
+      await writeFooter(file, scan, seed);
       await file.sync();
     } finally {
       await file.close();
     }
-    done(problem, `rebuilt from ${scan.records} records`);
+    done(problem, `rebuilt from ${scan.index.count + scan.values} records`);
   }
 
   async setAside(problem: VerifyProblem, because: string): Promise<void> {

@@ -8,6 +8,7 @@ import { sampleEntries } from "../../test/exercise-log-store.js";
 import { putSnapshot, sampleChunks } from "../../test/exercise-snapshot-store.js";
 import { newer, open, random, sampleNode } from "../../test/sample-node.js";
 import { ArchiveSegments } from "../archive/archive-segments.js";
+import { archiveSegmentName } from "../archive/scan.js";
 import { openStorage } from "../data-directory.js";
 import { lockDirectory } from "../disk/directory-lock.js";
 import { nodeDisk } from "../disk/node-disk.js";
@@ -55,6 +56,18 @@ describe("verify", () => {
           expect([told.lost.length > 10, told.next.length > 10], JSON.stringify(told)).toEqual([true, true]);
       }
     }
+  });
+
+  it("names the job whose value is damaged, and tells a lost segment from a dropped one", async () => {
+    const { disk, keeper } = await sampleNode();
+    const { place, seq } = keeper.written.find(({ isValue }) => isValue)!;
+    const path = `snapshots/archive/${archiveSegmentName(place.segment)}`;
+    disk.flipBit(path, 4096 + place.offset + 500, 0);
+    await disk.remove("snapshots/archive/0000000003.seg");
+    expect((await verifyDataDirectory(disk)).problems).toMatchObject([
+      { path: "snapshots/archive/0000000003.seg", what: "the segment is missing" },
+      { path, offset: 4096 + place.offset, lost: expect.stringContaining(`result of job number ${seq},`) },
+    ]);
   });
 
   it("says which record of the log is damaged", async () => {

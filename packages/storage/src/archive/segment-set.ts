@@ -1,0 +1,107 @@
+// The current segments of an archive. It gives readers their files, and hides from them that a compaction can replace a
+// file, and a drop can remove it, while they read.
+
+import { type DiskFile, errorCode } from "../disk/disk.js";
+import { ArchiveDamaged } from "./archive-store.js";
+import { DroppedSegments } from "./dropped.js";
+import { FileCache } from "./file-cache.js";
+import type { ArchiveFiles } from "./files.js";
+import { type ArchiveFooter, decodeGaps, gapsRange } from "./footer.js";
+import type { Gaps } from "./gaps.js";
+import type { ArchiveIndex } from "./memory-index.js";
+import type { ArchiveTail } from "./tail.js";
+
+/** What the archive knows about a segment. An `ArchiveTail` is one that has no footer yet. */
+export interface Segment {
+  number: number;
+  seed: number;
+  /** The offset after the last record. */
+  end: number;
+  /** The number of values. */
+  values: number;
+  /** The footer, once it has been written. Until then, `index` and `gaps` exist. */
+  footer?: ArchiveFooter | undefined;
+  index?: ArchiveIndex | undefined;
+  /** These two parts of the footer are loaded when they are first needed. */
+  gaps?: Gaps | undefined;
+  firstSeqs?: Float64Array | undefined;
+}
+
+/** The most files that stay open for reads in the thread pool. */
+const openFilesMax = 64;
+
+export class SegmentSet {
+  /** The segment that receives new records. */
+  tail: ArchiveTail | undefined;
+  /** The segments whose last records are still in buffers, by number. This includes the tail. */
+  readonly tails = new Map<number, ArchiveTail>();
+  readonly finished = new Map<number, Segment>();
+  dropped = new DroppedSegments();
+  readonly cache: FileCache;
+  /** Changes whenever a file is replaced or removed. */
+  generation = 0;
+  #changing: Promise<unknown> | undefined;
+
+  constructor(
+    private readonly files: ArchiveFiles,
+    /** Rebuilds a damaged footer from the records. Throws `ArchiveDamaged` if these are damaged too. */
+    readonly rebuild: (segment: Segment) => Promise<void>,
+  ) {
+    this.cache = new FileCache(files.disk, openFilesMax);
+  }
+
+  get(number: number): Segment | undefined {
+    return this.finished.get(number) ?? this.tails.get(number);
+  }
+
+  /**
+   * Runs a read on a segment's file, and runs it again if the file has changed in the meantime. Resolves to undefined if
+   * the segment was dropped, and throws `ArchiveDamaged` if it is lost.
+   */
+  async use<T>(number: number, read: (segment: Segment, file: DiskFile) => Promise<T>): Promise<T | undefined> {
+    for (;;) {
+      while (this.#changing !== undefined) await this.#changing;
+      const { generation } = this;
+      const segment = this.get(number);
+      if (segment === undefined && this.dropped.has(number)) return undefined;
+      if (segment === undefined) throw segmentMissing(number);
+      try {
+        const result = await this.cache.use(this.files.path(number), (file) => read(segment, file));
+        if (generation === this.generation) return result;
+      } catch (cause) {
+        if (generation === this.generation) throw errorCode(cause) === "ENOENT" ? segmentMissing(number) : cause;
+      }
+    }
+  }
+
+  /** Replaces or removes a segment's file while no read starts. Calls must not overlap. */
+  async change(number: number, run: () => Promise<void>): Promise<void> {
+    this.generation++;
+    this.cache.forget(this.files.path(number));
+    const changed = run().finally(() => {
+      this.generation++;
+      this.#changing = undefined;
+    });
+    this.#changing = changed.catch(() => {}); // The caller gets the error.
+    return changed;
+  }
+
+  /** Returns the end of the gap at this offset, or undefined if there is none or the segment was dropped. */
+  async endOfGapAt(number: number, offset: number): Promise<number | undefined> {
+    for (;;) {
+      const known = this.get(number)?.gaps;
+      if (known !== undefined) return known.endOfGapAt(offset);
+      const segment = await this.use(number, async (segment, file) => {
+        const { footer, seed } = segment;
+        if (footer !== undefined) segment.gaps ??= decodeGaps(await file.read(...gapsRange(footer)), footer, seed);
+        return segment;
+      });
+      if (segment === undefined) return undefined;
+      if (segment.gaps === undefined) await this.rebuild(segment);
+    }
+  }
+}
+
+export function segmentMissing(number: number): ArchiveDamaged {
+  return new ArchiveDamaged(number, 0, "the segment is missing");
+}
