@@ -34,10 +34,10 @@ import {
   type SplitPlan,
 } from "./features/shards/split.js";
 import { idleFrame } from "./lifecycle/frame.js";
-import { isPurgeable, purgeEnded } from "./lifecycle/leader-commands.js";
 import { type Remainder, remainderOf, stoppedAfter } from "./lifecycle/partial-commands.js";
 import { sweepGarbage } from "./lifecycle/queue-commands.js";
 import { RequestKeys, requestIdReused } from "./lifecycle/request-ids.js";
+import { cleanUpArchive, removeJobsOfSegments, wouldPurge } from "./lifecycle/retention.js";
 import { packFetch, RememberedFetch, RepeatedFetches } from "./lifecycle/retried-fetches.js";
 import { stepClock } from "./lifecycle/time.js";
 import { Reads, registry } from "./reads.js";
@@ -133,6 +133,7 @@ export class Engine extends Reads {
     s.requestIds.shrinkTo(rememberedBytesMax(s), forgetMax + 2 * (s.requestIds.used - rememberedBefore));
     s.counters.trim(s.queueBySerial);
     sweepGarbage(s);
+    cleanUpArchive(s);
     s.arena.compact(s, compactBytesMax, s.freeBytes !== Infinity);
     s.hash.mix(Hashed.entry, index, s.logTimeMs);
     s.hash.keep(index);
@@ -256,10 +257,9 @@ export class Engine extends Reads {
     return refusal ?? fetch.write(s, c.verb, rows);
   }
 
-  /** Reports whether a purge that also drops deleted jobs would free any disk space. */
-  canPurge(endedBeforeMs: number): boolean {
-    const [oldest] = this.state.archive.segments;
-    return oldest !== undefined && isPurgeable(this.state, oldest, endedBeforeMs, true);
+  /** Reports whether an encoded `PurgeCommand` would change anything. `nowMs` is the leader's clock. */
+  wouldPurge(body: Uint8Array, nowMs: number): boolean {
+    return wouldPurge(this.state, body, nowMs);
   }
 
   /** The highest engine level of any applied entry. */
@@ -322,15 +322,15 @@ export class Engine extends Reads {
    * requests.
    */
   restoredWithoutArchive(): void {
-    purgeEnded(this.state, Number.MAX_SAFE_INTEGER);
+    removeJobsOfSegments(this.state, () => true);
+    this.state.hooks.purged.each(always, this.state, Number.MAX_SAFE_INTEGER);
   }
 
   /**
-   * Drops the archive segments up to `last`. Call it once after restoring a backup from which retention had removed
-   * them.
+   * Drops the finished jobs that need one of the missing segments. Call it once after restoring a backup from which
+   * retention had removed them.
    */
-  restoredWithoutSegments(last: number): void {
-    const ends = this.state.archive.segments.filter(({ number }) => number <= last).map(({ newestMs }) => newestMs);
-    if (ends.length > 0) purgeEnded(this.state, Math.max(...ends) + 1);
+  restoredWithoutSegments(isMissing: (segment: number) => boolean): void {
+    removeJobsOfSegments(this.state, isMissing);
   }
 }

@@ -30,6 +30,8 @@ export const limits = {
   uniqueKeyBytesMax: rules.EnqueueRequestRules.uniqueKey.maxLength,
   /** How many attempts a job gets if you do not set `max_retries`. */
   attemptsDefault: 3,
+  /** How long finished jobs are kept if neither the server nor the queue sets a retention. */
+  retentionMsDefault: 168 * 3_600_000,
   /** The maximum number of attempts that a job can have. */
   attemptsMax: rules.EnqueueRequestRules.maxRetries.max,
   /** The longest delay, retry backoff or expiry period that a job can have. */

@@ -210,7 +210,8 @@ export async function restoreBackup(
     await archive.rewindTo({ segment: 1, offset: 0 });
     await copyInto(archive, itemsOf(backup));
     if (backup.withoutFinished) engine.restoredWithoutArchive();
-    if (backup.lastDropped !== undefined) engine.restoredWithoutSegments(backup.lastDropped);
+    const { lastDropped } = backup;
+    if (lastDropped !== undefined) engine.restoredWithoutSegments((segment) => segment <= lastDropped);
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
     archive.skipTo(engine.archiveEnd);
     await archive.sync();

@@ -5,6 +5,7 @@ import {
   encodeLeadershipCommand,
   encodePurgeCommand,
   encodeStateHashCommand,
+  type PurgeCommandInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { Verb } from "@corvo/protocol";
 import type { Command } from "./commands.js";
@@ -21,11 +22,7 @@ export function leadershipBody(pauseMs: number): Uint8Array {
 }
 
 /** See `PurgeCommand` in log.proto. */
-export interface Purge {
-  endedBeforeMs: number;
-  segmentSpanMs?: number;
-  dropsDeleted?: boolean;
-}
+export type Purge = PurgeCommandInit;
 
 export function purgeCommand(what: Purge): Command {
   const w = new Writer(32);

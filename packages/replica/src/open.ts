@@ -176,7 +176,7 @@ async function restore(
 ): Promise<{ engine: Engine; restoredFrom: StoredSnapshot | undefined }> {
   const engineOptions: EngineOptions = {
     archive: {
-      append: (place, seq, bytes) => options.archive.append(place, seq, bytes),
+      append: (place, seq, bytes, isValue) => options.archive.append(place, seq, bytes, isValue),
       drop: (segments) => {
         failpoint("archive-drop-before");
         options.archive.dropSegments(segments).then(

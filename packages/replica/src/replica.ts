@@ -413,12 +413,13 @@ export class Replica {
     if (this.serving) this.add(internalCommand(verb, body), undefined);
   }
 
-  /** Proposes to delete finished jobs. */
+  /** Proposes to delete finished jobs, unless that would change nothing. */
   purge(what: Purge): void {
     if (!this.serving) return;
     this.counters.purges++;
     this.counters.lastPurgeMs = this.clock.nowMs();
-    this.add(purgeCommand(what), undefined);
+    const command = purgeCommand(what);
+    if (this.engine.wouldPurge(command.body, this.clock.nowMs())) this.add(command, undefined);
   }
 
   private stopServing(): void {

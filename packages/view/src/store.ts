@@ -8,7 +8,6 @@ import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } fr
 import { JobWriter } from "./job-writer.js";
 import { unescaped } from "./json-text.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
-import { SegmentRanges } from "./segment-ranges.js";
 import { pairsOfJob, type Rare } from "./tags.js";
 import { type Texts, TokenBlocks } from "./token-blocks.js";
 
@@ -38,7 +37,6 @@ export class ViewStore {
   private readonly addWords: BetterSqlite3.Statement;
   private readonly hasWords: BetterSqlite3.Statement;
   private readonly hasOtherPayload: BetterSqlite3.Statement;
-  private readonly segments: SegmentRanges;
   private readonly pieces: TokenBlocks;
   private readonly names = new Map<number, string>();
   /** Jobs up to this sequence are in the word and token indexes. Invariant: wordsUpTo ≤ settled ≤ highest. */
@@ -56,7 +54,6 @@ export class ViewStore {
     blockJobs?: number,
   ) {
     this.jobs = new JobWriter(db);
-    this.segments = new SegmentRanges(db);
     this.addPair = db.prepare("INSERT OR IGNORE INTO tags VALUES(?, ?)");
     this.dropPair = db.prepare("DELETE FROM tags WHERE pair = ? AND seq = ?");
     this.dropJob = db.prepare("DELETE FROM jobs WHERE seq = ?");
@@ -108,7 +105,6 @@ export class ViewStore {
       for (const part of parts) seen = this.take(part) ?? seen;
       this.pieces.save();
       if (seen !== undefined) {
-        this.segments.save();
         this.putFact.run(seen, "index");
       }
       this.db.exec("COMMIT");
@@ -152,7 +148,7 @@ export class ViewStore {
           this.names.delete(f64[double]);
           break;
         case FeedKind.purge:
-          this.purge(i32[double << 1]);
+          this.purge(f64.subarray(double));
           break;
         case FeedKind.queue: {
           const start = at + queueFixedBytes;
@@ -216,7 +212,6 @@ export class ViewStore {
     const w = (at >> 2) + 6;
     const start = at + finishedFixedBytes;
     const r = archived.read(bytes, start, start + i32[w + 2]);
-    this.segments.add(i32[w], r.seq);
     this.put(bytes, r.requestStart, r.requestEnd, r.documentStart, r.documentEnd, {
       seq: r.seq,
       serial: f64[(at >> 3) + 2],
@@ -231,7 +226,7 @@ export class ViewStore {
       failed: r.failedMs,
       expires: r.expireMs,
       epoch: null,
-      segment: i32[w],
+      segment: i32[w] * 2 ** 32 + i32[w + 1],
       worker: r.workerIdEnd > r.workerIdStart ? bytes.toString("utf8", r.workerIdStart, r.workerIdEnd) : null,
     });
   }
@@ -308,10 +303,10 @@ export class ViewStore {
     this.pieces.remove(seq);
   }
 
-  /** Deletes the finished jobs of archive segments up to this one. */
-  private purge(segment: number): void {
-    const range = this.segments.take(segment);
-    if (range !== undefined) this.forgetAll("seq BETWEEN ? AND ? AND segment <= ?", range.low, range.high, segment);
+  /** Deletes the jobs of a cohort. The column `segment` has a job's segment and offset as one number. */
+  private purge([queue, state, lowSeq, highSeq, segment, start, end]: Float64Array): void {
+    const condition = "seq BETWEEN ? AND ? AND +queue = ? AND +state = ? AND segment >= ? AND segment < ?";
+    this.forgetAll(condition, lowSeq, highSeq, queue, state, segment * 2 ** 32 + start, segment * 2 ** 32 + end);
   }
 
   private forgetAll(condition: string, ...values: number[]): void {

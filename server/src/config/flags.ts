@@ -149,7 +149,25 @@ export const serverFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: "168h",
     min: 1000,
-    description: "How long completed, cancelled and dead jobs are kept before they are deleted, such as 24h.",
+    description:
+      "How long finished jobs, batches and chains are kept before they are deleted, such as 24h. The next three flags and a queue's own retention override it for jobs.",
+  },
+  ...["completed", "dead", "cancelled"].map(
+    (state): ServerFlag => ({
+      name: `retention-${state}`,
+      kind: "duration",
+      default: "",
+      min: 0,
+      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies.`,
+    }),
+  ),
+  {
+    name: "retention-max-bytes",
+    kind: "bytes",
+    default: "0",
+    min: 0,
+    description:
+      "Most disk space that all finished jobs together may use on a node, such as 50GiB. Above it, the oldest finished jobs are deleted early, including dead ones. 0 means no limit.",
   },
   {
     name: "retention-interval",
@@ -157,7 +175,15 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "1h",
     min: 1000,
     description:
-      "How often Corvo deletes finished jobs that are older than --retention. If a tenth of --retention is shorter, Corvo uses that interval instead.",
+      "How often Corvo deletes batches and chains that are older than --retention. If a tenth of --retention is shorter, Corvo uses that interval instead. Expired jobs are deleted every second.",
+  },
+  {
+    name: "erase-within",
+    kind: "duration",
+    default: "1h",
+    min: 1000,
+    description:
+      "Time within which a deleted or expired job is erased from all files of every running node. Corvo starts after half of this time, and then writes two snapshots and rewrites the affected files, so a short time costs disk writes.",
   },
   {
     name: "stream-max-open",

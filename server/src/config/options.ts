@@ -50,7 +50,12 @@ export interface ServerOptions {
   /** Whether REST rejects unknown fields and values instead of warning about them. */
   strictRequests: boolean;
   retentionMs: number;
+  /** How long jobs are kept in the queues that have no setting of their own. */
+  retentionByState: { completedMs: number; deadMs: number; cancelledMs: number };
+  /** The most space for the finished jobs of all shards, or 0 for no limit. */
+  retentionBytesMax: number;
   retentionIntervalMs: number;
+  eraseWithinMs: number;
   streamsOpenMax: number;
   framesInFlightMax: number;
   framesPerSecondMax: number;
@@ -136,6 +141,7 @@ export function resolveServerOptions(
   notices.push(...ignored);
   const int = (name: string): number => Number(values[name]);
   const positive = (name: string, otherwise: number): number => (int(name) > 0 ? int(name) : otherwise);
+  const retentionOf = (name: string): number => int(values[name] === "" ? "retention" : name);
   const store = values["raft-store"];
   if (store !== "segments" && store !== "level") notices.push(`--raft-store ${store} is an alias of segments`);
   return {
@@ -159,7 +165,14 @@ export function resolveServerOptions(
     payloadBytesMax: int("max-payload-size"),
     strictRequests: values["strict-requests"] === "true",
     retentionMs: int("retention"),
+    retentionByState: {
+      completedMs: retentionOf("retention-completed"),
+      deadMs: retentionOf("retention-dead"),
+      cancelledMs: retentionOf("retention-cancelled"),
+    },
+    retentionBytesMax: int("retention-max-bytes"),
     retentionIntervalMs: int("retention-interval"),
+    eraseWithinMs: int("erase-within"),
     streamsOpenMax: int("stream-max-open"),
     framesInFlightMax: int("stream-max-inflight"),
     framesPerSecondMax: int("stream-max-fps"),
@@ -266,6 +279,7 @@ function rawValue(
 
 /** Normalizes a value as text: numbers in ms, in bytes, or unchanged. Throws an error for people. */
 function readValue(flag: ServerFlag, raw: string): string {
+  if (flag.kind === "duration" && raw === "" && flag.default === "") return "";
   const value =
     flag.kind === "text" ? readText(flag, raw) : flag.kind === "bool" ? readBool(raw) : String(readNumber(flag, raw));
   if (flag.oneOf && !flag.oneOf.includes(value))

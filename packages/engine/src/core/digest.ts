@@ -24,6 +24,7 @@ function digest(s: State, seed: number): number {
     s.lastFence,
     s.archive.next.segment,
     s.archive.next.offset,
+    ...s.archive.save(),
     s.events.lastSeq,
   ];
   let sum = numbers(seed, [
@@ -64,17 +65,12 @@ function digest(s: State, seed: number): number {
   }
   sum += lastEntry;
   for (let mark = 0; mark < s.marks.rows; mark++) {
-    if (s.marks.kind(mark) !== 0)
-      sum += numbers(seed, [s.marks.seq(mark), s.marks.kind(mark), s.marks.segment(mark), s.marks.offset(mark)]);
+    if (!s.marks.isFree(mark))
+      sum += numbers(seed, [s.marks.seq(mark), s.marks.cohort(mark), s.marks.segment(mark), s.marks.offset(mark)]);
   }
   for (let kind = 1; kind < entityKindsMax; kind++) sum += digestEntities(s, seed, kind);
   for (let row = 0; row < s.deleted.rows; row++) {
-    if (!s.deleted.isFree(row))
-      sum += numbers(seed, [s.deleted.block(row), s.deleted.segment(row), ...s.deleted.bits(row)]);
-  }
-  for (const segment of s.archive.segments) {
-    for (const [serial, c] of segment.counts)
-      sum += numbers(seed, [segment.number, segment.newestMs, serial, c.completed, c.dead, c.cancelled]);
+    if (!s.deleted.isFree(row)) sum += numbers(seed, s.deleted.content(row));
   }
   let lastCount = seed;
   for (const row of s.counters.contents()) lastCount = numbers(lastCount, row);
@@ -115,8 +111,6 @@ function digestQueue(s: State, seed: number, serial: number): number {
   h = numbers(h, [
     serial,
     q.createdMs,
-    q.bornSegment,
-    q.bornOffset,
     q.paused ? 1 : 0,
 
     q.epoch,
@@ -124,7 +118,12 @@ function digestQueue(s: State, seed: number, serial: number): number {
     q.dead,
     q.cancelled,
     q.failed,
+    q.unfinishedBytes,
+    q.finishedBytes,
+    q.retention.maxBytes,
+    ...q.retention.keepMs,
   ]);
+  for (const cohort of q.cohorts.flat()) h = numbers(h, cohort.save());
   for (const gate of q.gates) h = numbers(h, [gate.kind, ...gate.save()]);
   for (let list = 0; list < listsPerQueue; list++) {
     for (let row = q.head[list]; row !== -1; row = s.jobs.next(row)) h = digestJob(s, h, row);

@@ -177,8 +177,10 @@ export interface EngineHooks {
   finishedJobDeleted(s: State, job: ArchivedJobReader): void;
   /** The queue is about to be deleted with its gates. Its jobs are removed later. */
   queueDestroyed(s: State, queue: Queue): void;
-  /** Retention has dropped the jobs that finished before this time. */
+  /** The feature should forget what ended before this time, because the server's retention has passed. */
   purged(s: State, endedBeforeMs: number): void;
+  /** Lists the archive records that the feature still has to read. They stay on disk beyond their retention. */
+  listNeededRecords(s: State, needed: NeededRecord[]): void;
 
   /** Returns why a job is held, if the feature holds it. */
   explainHold(subject: ExplainSubject, holdReason: string): Reason | undefined;
@@ -292,6 +294,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   finishedJobDeleted: "engine",
   queueDestroyed: "engine",
   purged: "engine",
+  listNeededRecords: "engine",
   explainHold: "engine",
   explainJob: "engine",
   explainQueue: "engine",
@@ -347,4 +350,11 @@ export function addHooks(
     ensure(mask !== 0, `the hook ${name} would never run, because its feature has no jobFlags`);
     lists[name].entries.push({ mask, run: hooks[name] as never });
   }
+}
+
+/** A finished job's record that a feature still has to read. `queue` is undefined if the queue was deleted. */
+export interface NeededRecord extends ArchivePlace {
+  seq: number;
+  queue: Queue | undefined;
+  state: number;
 }

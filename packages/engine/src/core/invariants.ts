@@ -5,11 +5,13 @@ import { checkPositions } from "./lists.js";
 import { bytesOfJob } from "./memory.js";
 import { isVisible } from "./resolve.js";
 import type { State } from "./state.js";
+import type { Cohort } from "./tables/cohorts.js";
 import { checkEntities, EntityCounts, entityKindsMax } from "./tables/entities.js";
 import { ensure, InvariantBroken } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
 import { NamespaceMemory } from "./tables/namespace-memory.js";
 import { listOf, listsPerQueue, priorities, type Queue } from "./tables/queues.js";
+import { referencesOfJob } from "./values.js";
 
 /** Checks that lists, counters, timers, indexes and texts agree with each other, or throws `InvariantBroken`. */
 export function checkInvariants(s: State): void {
@@ -51,7 +53,7 @@ export function checkInvariants(s: State): void {
   checkMemory(s);
 
   s.arena.check(s);
-  checkCounts(s);
+  checkArchive(s);
   ensure(s.deferred.length === 0, "deferred work was not run");
   s.hooks.check.each(always, s);
 }
@@ -132,21 +134,38 @@ function checkRows(s: State): void {
   }
 }
 
-/** Checks that each queue's counts of finished jobs equal the sums over all archive segments. */
-function checkCounts(s: State): void {
-  const sums = new Map<number, number[]>();
-  for (const segment of s.archive.segments) {
-    for (const [serial, counts] of segment.counts) {
-      const sum = sums.get(serial) ?? [0, 0, 0];
-      sums.set(serial, [sum[0] + counts.completed, sum[1] + counts.dead, sum[2] + counts.cancelled]);
+/** Recounts the finished jobs and the bytes in the archive, from the cohorts and the values of the unfinished jobs. */
+function checkArchive(s: State): void {
+  const { archive } = s;
+  const ofSegments = new Map<number, number>();
+  const ofQueues = new Map<Queue, number>();
+  const add = <K>(sums: Map<K, number>, key: K, bytes: number) => sums.set(key, (sums.get(key) ?? 0) + bytes);
+  for (let row = 0; row < s.jobs.rows; row++)
+    for (const { segment, length } of s.jobs.state(row) === 0 ? [] : referencesOfJob(s, row)) {
+      add(ofSegments, segment, length + archive.overheadBytes);
+      add(ofQueues, s.queueOfJob(row), length + archive.overheadBytes);
+    }
+  const total = (cohorts: Cohort[], field: "jobs" | "bytes") => cohorts.reduce((sum, one) => sum + one[field], 0);
+  let allBytes = 0;
+  for (const queue of s.queues.byNumber) {
+    if (queue === undefined) continue;
+    const { name, cohorts, unfinishedBytes, finishedBytes } = queue;
+    for (const [i, jobs] of [queue.completed, queue.dead, queue.cancelled].entries())
+      ensure(jobs === total(cohorts[i], "jobs"), `queue ${name}: wrong count of finished jobs`);
+    ensure(finishedBytes === total(cohorts.flat(), "bytes"), `queue ${name}: wrong size of finished jobs`);
+    ensure(unfinishedBytes === (ofQueues.get(queue) ?? 0), `queue ${name}: wrong size of values`);
+    allBytes += unfinishedBytes + finishedBytes;
+    for (const cohort of cohorts.flat()) {
+      ensure(cohort.jobs > 0, `queue ${name} has an empty cohort`);
+      add(ofSegments, cohort.segment, cohort.recordBytes);
+      for (const [segment, bytes] of cohort.valueBytes ?? []) add(ofSegments, segment, bytes);
     }
   }
-  for (const queue of s.queues.bySerial.values()) {
-    const [completed, dead, cancelled] = sums.get(queue.serial) ?? [0, 0, 0];
-    ensure(
-      queue.completed === completed && queue.dead === dead && queue.cancelled === cancelled,
-      `queue ${queue.name}: wrong count of finished jobs`,
-    );
+  ensure(allBytes === archive.unfinishedBytes + archive.finishedBytes, "the archive has the wrong total size");
+  for (const number of new Set([...ofSegments.keys(), ...archive.segments.keys()])) {
+    const counted = archive.segments.get(number)?.liveBytes;
+    const bytes = ofSegments.get(number) ?? 0;
+    ensure(counted === bytes, `archive segment ${number} has ${bytes} bytes in use, not ${counted}`);
   }
 }
 

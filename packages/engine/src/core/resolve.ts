@@ -11,8 +11,8 @@ import { foreignNameRefusal } from "./placement.js";
 import { shareExceeded, shareOf } from "./quotas.js";
 import type { State } from "./state.js";
 import { type AnyRow, type Key, keyBytesOf, type Table } from "./table.js";
-import { MarkKind } from "./tables/archive-marks.js";
 import { encodeUtf8, textOf } from "./tables/bytes.js";
+import { findCohort, finishedIndex } from "./tables/cohorts.js";
 import { wholeServer } from "./tables/entities.js";
 import { EventType } from "./tables/event-types.js";
 import { sameBytes } from "./tables/hash-index.js";
@@ -208,8 +208,7 @@ export function createQueue(
   if (namespace === unknownNamespace) namespace = getOrCreateNamespace(s, buf, start, ownStart - 2);
   if (namespace === unknownNamespace) return tooManyNamespaces();
   const nameBytes = qualified(s, namespace, buf, ownStart, end);
-  const { segment, offset } = s.archive.next;
-  const queue = s.queues.create(namespace, nameBytes, s.logTimeMs, segment, offset);
+  const queue = s.queues.create(namespace, nameBytes, s.logTimeMs);
   queue.cutSerial = s.cut?.serial ?? 0;
   s.feed?.queue(queue);
   s.hash.mix(Hashed.queueCreated, queue.serial, nameBytes.length);
@@ -281,20 +280,26 @@ type RecordHead = Pick<ArchivedJobReader, "seq" | "state" | "buf" | "queueStart"
  * newer record.
  */
 export function visibleRecord(s: State, r: RecordHead, segment: number, offset: number): number {
-  if (!s.archive.has(segment) || s.sequences.get(r.seq) !== -1 || s.deleted.has(r.seq)) return 0;
-  const mark = s.marks.used === 0 ? -1 : s.marks.find(r.seq);
-  if (mark !== -1) {
-    if (s.marks.kind(mark) !== MarkKind.moved) return 0;
-    if (s.marks.segment(mark) !== segment || s.marks.offset(mark) !== offset) return -1;
-  }
-  const queue = findQueueByFullName(s, r.buf, r.queueStart, r.queueEnd);
-  if (
-    queue === undefined ||
-    segment < queue.bornSegment ||
-    (segment === queue.bornSegment && offset < queue.bornOffset)
-  )
-    return 0;
-  return r.state;
+  return recordState(s, r.seq, findQueueByFullName(s, r.buf, r.queueStart, r.queueEnd), r.state, segment, offset);
+}
+
+/** Works like `visibleRecord`, for a caller that has already looked up the record's queue. */
+export function recordState(
+  s: State,
+  seq: number,
+  queue: Queue | undefined,
+  state: number,
+  segment: number,
+  offset: number,
+): number {
+  const { marks } = s;
+  if (s.sequences.get(seq) !== -1) return 0;
+  const mark = marks.find(seq);
+  const isMarked = mark !== -1 && s.archive.markedCohorts.has(marks.cohort(mark));
+  if (isMarked && (marks.segment(mark) !== segment || marks.offset(mark) !== offset)) return -1;
+  const cohort = queue && findCohort(queue.cohorts[finishedIndex(state)], segment, offset);
+  // A job that finishes twice in one cohort has both a tombstone and a mark there.
+  return cohort === undefined || (!isMarked && cohort.marks > 0 && s.deleted.has(seq, cohort.id)) ? 0 : state;
 }
 
 /** Finds the row that a tenant means by a name, which may have a namespace prefix. */

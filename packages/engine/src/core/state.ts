@@ -211,7 +211,12 @@ export class State implements TextOwners {
     this.pagedTables = registry.pagedTables.map((table, slot) => table.create(this, slot));
     this.marks = new ArchiveMarks(seed);
     this.deleted = new DeletedJobs(seed);
-    this.archive = new Archive(options.archive, options.archiveRecordOverheadBytes, options.archiveSegmentBytesMax);
+    this.archive = new Archive(
+      options.archive,
+      options.archiveRecordOverheadBytes,
+      options.archiveSegmentBytesMax,
+      (queue) => this.touchQueue(queue),
+    );
     this.events = new Events(options.eventsKept ?? 65_536);
     if (options.viewFeed) this.jobs.feed = this.archive.feed = this.feed = new ViewFeed(this);
   }

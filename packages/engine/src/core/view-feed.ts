@@ -2,10 +2,10 @@
 // called the view.
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { findQueueByFullName, isVisible, liveJobRow, visibleRecord } from "./resolve.js";
+import { findQueueByFullName, isVisible, liveJobRow, recordState, visibleRecord } from "./resolve.js";
 import type { State } from "./state.js";
 import type { ArchivePlace } from "./tables/archive.js";
-import { MarkKind } from "./tables/archive-marks.js";
+import type { Cohort } from "./tables/cohorts.js";
 import type { Queue } from "./tables/queues.js";
 import { type FeedChunk, FeedChunks, FeedKind, putDeleted, putFinished, putLive, putQueue } from "./view-format.js";
 
@@ -106,14 +106,14 @@ export class ViewFeed {
   }
 
   /** Records that a job was written to the archive. */
-  finished(place: ArchivePlace, seq: number, queueSerial: number, bytes: Uint8Array): void {
+  finished(place: ArchivePlace, seq: number, queueSerial: number, state: number, bytes: Uint8Array): void {
     if (this.scanFrom !== undefined) return;
     if (this.finishedBytes >= copyBytesMax) {
       this.scanFrom = { ...place };
       this.overflows++;
       return;
     }
-    this.finishedBytes += putFinished(this.chunks, this.finishedChunks, place, seq, queueSerial, bytes);
+    this.finishedBytes += putFinished(this.chunks, this.finishedChunks, place, seq, queueSerial, state, bytes);
   }
 
   /** Records that a job was deleted. */
@@ -135,10 +135,11 @@ export class ViewFeed {
     chunk.f64[(chunk.begin(FeedKind.destroy, 16) >> 3) + 1] = queue.serial;
   }
 
-  /** Records that the archive segments up to this one were dropped. */
-  purged(segment: number): void {
-    const chunk = this.chunks.room(this.ops, 16);
-    chunk.i32[(chunk.begin(FeedKind.purge, 16) >> 2) + 2] = segment;
+  /** Records that the jobs of a cohort were deleted. */
+  expired(queue: Queue, { state, lowSeq, highSeq, segment, startOffset, endOffset }: Cohort): void {
+    const chunk = this.chunks.room(this.ops, 64);
+    const at = chunk.begin(FeedKind.purge, 64) >> 3;
+    chunk.f64.set([queue.serial, state, lowSeq, highSeq, segment, startOffset, endOffset], at + 1);
   }
 
   // The search index calls the following methods.
@@ -182,8 +183,8 @@ export class ViewFeed {
     all.ops = [];
     all.finished = [];
     all.deleted = [];
-    const first = s.archive.segments[0];
-    all.scanFrom = first === undefined ? undefined : { segment: first.number, offset: 0 };
+    const [first] = s.archive.segments.keys();
+    all.scanFrom = first === undefined ? undefined : { segment: first, offset: 0 };
     all.rows = new Int32Array(s.jobs.used);
     all.rowsCount = 0;
     this.bits.fill(0);
@@ -230,6 +231,7 @@ export class ViewFeed {
       place,
       r.seq,
       findQueueByFullName(this.s, bytes, r.queueStart, r.queueEnd)!.serial,
+      r.state,
       bytes,
     );
   }
@@ -303,40 +305,13 @@ export class ViewFeed {
       const word = at >> 2;
       const double = at >> 3;
       const seq = chunk.f64[double + 1];
-      if (!this.current(seq, chunk.i32[word + 6], chunk.i32[word + 7])) {
-        chunk.i32[word] = FeedKind.void;
-        if (this.purgedMeanwhile(seq, chunk.i32[word + 6])) deleted.push(seq);
-      } else if (!s.queues.bySerial.has(chunk.f64[double + 2])) {
-        chunk.i32[word] = FeedKind.void;
-        deleted.push(seq);
-      }
+      const queue = s.queues.bySerial.get(chunk.f64[double + 2]);
+      const state = recordState(s, seq, queue, chunk.i32[word + 9], chunk.i32[word + 6], chunk.i32[word + 7]);
+      if (state > 0) continue;
+      chunk.i32[word] = FeedKind.void;
+      // The search index may still have the job as unfinished.
+      if (state === 0 && liveJobRow(s, seq) === -1) deleted.push(seq);
     }
-  }
-
-  /**
-   * Reports whether a job finished and was purged before the search index heard of it. The index then still has it as
-   * unfinished.
-   */
-  private purgedMeanwhile(seq: number, segment: number): boolean {
-    const { s } = this;
-    if (s.archive.has(segment) || liveJobRow(s, seq) !== -1) return false;
-    const mark = s.marks.used === 0 ? -1 : s.marks.find(seq);
-    return mark === -1 || !s.archive.has(s.marks.segment(mark));
-  }
-
-  /**
-   * Reports whether the record at this position is the job's current one. It does not check that the queue still
-   * exists.
-   */
-  private current(seq: number, segment: number, offset: number): boolean {
-    const { s } = this;
-    if (!s.archive.has(segment) || liveJobRow(s, seq) !== -1 || s.deleted.has(seq)) return false;
-    if (s.marks.used === 0) return true;
-    const mark = s.marks.find(seq);
-    return (
-      mark === -1 ||
-      (s.marks.segment(mark) === segment && s.marks.offset(mark) === offset && s.marks.kind(mark) === MarkKind.moved)
-    );
   }
 
   private packRow(one: Interval, out: FeedChunk[], row: number): number {

@@ -22,7 +22,10 @@ export const FeedKind = {
   clear: 4,
   /** A queue was deleted with all its jobs. */
   destroy: 5,
-  /** The archive segments up to a given number were dropped. */
+  /**
+   * The jobs of a cohort were deleted. Seven doubles follow: the queue's serial, the state, the lowest and highest
+   * sequence number, the segment, and the offsets at which the cohort's records start and end.
+   */
   purge: 6,
   /** A queue's name and its number of jobs in each state. */
   queue: 7,
@@ -159,6 +162,7 @@ export function putFinished(
   place: ArchivePlace,
   seq: number,
   queueSerial: number,
+  state: number,
   bytes: Uint8Array,
 ): number {
   const size = (finishedFixedBytes + bytes.length + 7) & ~7;
@@ -171,6 +175,7 @@ export function putFinished(
   i32[word] = place.segment;
   i32[word + 1] = place.offset;
   i32[word + 2] = bytes.length;
+  i32[word + 3] = state;
   chunk.u8.set(bytes, at + finishedFixedBytes);
   return size;
 }

@@ -7,8 +7,9 @@ import { assign, leave } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { detachRecords } from "../core/owned-records.js";
 import type { State } from "../core/state.js";
-import { MarkKind } from "../core/tables/archive-marks.js";
+import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, putNumber } from "../core/tables/bytes.js";
+import { finishedIndex } from "../core/tables/cohorts.js";
 import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -17,12 +18,6 @@ import { revokeLease } from "./leases.js";
 import { countEnded } from "./statistics.js";
 
 const w = new Writer(64 * 1024);
-/** The name of each finished state in `FinishedCounts`. */
-export const countedAs = {
-  [JobState.completed]: "completed",
-  [JobState.dead]: "dead",
-  [JobState.cancelled]: "cancelled",
-} as const;
 
 /** Cancels an unfinished job. `reason` is stored with the job and in the event. */
 export function cancelJob(s: State, row: number, reason?: string): void {
@@ -51,15 +46,27 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
     const records = detachRecords(s, row);
     encodeArchivedJob(w, { jobFlags: flags, records });
   }
-  const place = s.archive.append(seq, w.view(), s.logTimeMs, queue.serial, countedAs[state]);
+  const place = s.archive.append(seq, w.view(), s.logTimeMs, queue, state);
   s.work.archivedBytes += w.pos;
-  queue.countFinished(state, 1);
-  if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
+  if (jobs.revived(row)) markAsCurrent(s, seq, queue, state, place);
   s.hash.mix(state, seq, s.logTimeMs);
   s.hash.mix(Hashed.archived, place.segment, place.offset);
   if (flags !== 0) s.hooks.jobArchived.each(flags, s, row, state, place);
   freeJob(s, row);
   return queue;
+}
+
+/** Marks the record that was just appended as the current one of a job that has older records. */
+export function markAsCurrent(s: State, seq: number, queue: Queue, state: FinishedState, place: ArchivePlace): void {
+  const cohort = queue.cohorts[finishedIndex(state)].at(-1)!;
+  s.archive.countMark(cohort);
+  s.marks.set(seq, cohort.id, place.segment, place.offset);
+}
+
+/** Remembers that a job was deleted, and that the nodes must erase it from their files. */
+export function addTombstone(s: State, seq: number): void {
+  s.deleted.add(seq, s.logTimeMs);
+  s.archive.noteDeletion(s.logTimeMs);
 }
 
 /** Writes an unfinished job as an `ArchivedJob`. */

@@ -13,15 +13,16 @@ import { countJobMemory, memoryRefusal } from "../core/memory.js";
 import { attachRecords, recordsIn } from "../core/owned-records.js";
 import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { MarkKind } from "../core/tables/archive-marks.js";
 import { TextKind } from "../core/tables/arena.js";
 import { replaceField } from "../core/tables/bytes.js";
+import { findCohort, finishedIndex } from "../core/tables/cohorts.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { ValueReference } from "../core/tables/value-reference.js";
 import { tenantOf } from "../core/tenant.js";
 import { expiryOf, priorityOf } from "./enqueue.js";
-import { countedAs } from "./finish.js";
+import { markAsCurrent } from "./finish.js";
 
 /** The record in which `archivedState` last found a job. */
 export const archivedJob = new ArchivedJobReader();
@@ -46,14 +47,18 @@ function queueOfRecord(s: State): Queue {
   return findQueueByFullName(s, archivedJob.buf, archivedJob.queueStart, archivedJob.queueEnd)!;
 }
 
-/** Removes `archivedJob` from the counts of finished jobs, because its record is about to become invalid. */
-export function voidRecord(s: State, c: Command): Queue {
+/** Invalidates the record of `archivedJob`. Its `values` then count as those of an unfinished job of its queue. */
+export function voidRecord(s: State, c: Command, values?: readonly ValueReference[]): Queue {
+  const { seq, state, start, end } = archivedJob;
   const queue = queueOfRecord(s);
-  const state = archivedJob.state as FinishedState;
+  const cohort = findCohort(queue.cohorts[finishedIndex(state)], c.segment, c.offset)!;
   s.touchQueue(queue);
-  queue.countFinished(state, -1);
-  s.archive.uncount(c.segment, queue.serial, countedAs[state]);
-  s.hash.mix(Hashed.recordVoided, archivedJob.seq, state);
+  s.archive.countMark(cohort);
+  s.deleted.add(seq, s.logTimeMs, cohort.id);
+  const mark = s.marks.find(seq);
+  if (mark !== -1) s.marks.remove(mark);
+  s.archive.uncount(queue, cohort, end - start, values);
+  s.hash.mix(Hashed.recordVoided, seq, state);
   return queue;
 }
 
@@ -74,7 +79,6 @@ export function revive(s: State, c: Command): Queue {
   w.reset();
   if (r.documentEnd > r.documentStart) writeEdited(w, r.buf, r.documentStart, r.documentEnd, change);
   const queue = voidRecord(s, c);
-  s.marks.set(r.seq, MarkKind.revived, c.segment, c.offset);
   const row = jobs.add(r.seq);
   jobs.setCreatedMs(row, r.createdMs);
   jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
@@ -104,10 +108,7 @@ export function rearchive(s: State, c: Command, target: Queue): void {
   const r = archivedJob;
   const state = r.state as FinishedState;
   const moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
-  const place = s.archive.append(r.seq, moved, r.endedMs, target.serial, countedAs[state]);
-  s.touchQueue(target);
-  target.countFinished(state, 1);
-  s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
+  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
 }
 

@@ -15,6 +15,7 @@ import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
+import { retentionCommands } from "./retention.js";
 import { step } from "./step.js";
 
 export const lifecycle = defineFeature({
@@ -33,6 +34,7 @@ export const lifecycle = defineFeature({
     rawCommand(Verb.LIFECYCLE, runFrame),
     ...jobCommands,
     ...queueCommands,
+    ...retentionCommands,
     ...leaderCommands,
   ],
 });

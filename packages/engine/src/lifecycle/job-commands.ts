@@ -33,7 +33,7 @@ import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
-import { announceEnd, cancelJob, finish, freeJob } from "./finish.js";
+import { addTombstone, announceEnd, cancelJob, finish, freeJob } from "./finish.js";
 import {
   archivedJob,
   archivedState,
@@ -365,7 +365,7 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-/** Deletes a job in any state. A tombstone hides the job until retention drops the current archive segment. */
+/** Deletes a job in any state. */
 function deleteJob(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
@@ -374,7 +374,7 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   if (row < 0) {
     const queue = voidRecord(s, c);
     s.hooks.finishedJobDeleted.each(always, s, archivedJob);
-    s.deleted.add(archivedJob.seq, s.archive.next.segment);
+    addTombstone(s, archivedJob.seq);
     s.feed?.deleted(archivedJob.seq);
     s.events.add(EventType.deleted, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
   } else {
@@ -382,7 +382,7 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
     announceEnd(s, row, 0, undefined);
     interruptWorker(s, row);
     s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);
-    s.deleted.add(seq, s.archive.next.segment);
+    addTombstone(s, seq);
     s.feed?.deleted(seq);
     s.hash.mix(Hashed.deleted, seq, state);
     freeJob(s, row);

@@ -15,7 +15,7 @@ import { JobState } from "../core/tables/job-table.js";
 import { List, listsPerQueue, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
-import { announceEnd, freeJob } from "./finish.js";
+import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
 
 const { method } = QueueService;
@@ -79,15 +79,14 @@ function clear(s: State, queue: Queue): void {
   s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
 }
 
-/**
- * Deletes a queue with its settings and all its jobs. Its archive records become invalid, even if a queue with the same
- * name is created later, because they are older than that queue.
- */
+/** Deletes a queue with its settings and all its jobs. */
 function destroy(s: State, queue: Queue): void {
   s.hooks.queueDestroyed.each(always, s, queue);
   clearActiveSuspects(s, queue);
   for (let list = 0; list < listsPerQueue; list++) s.garbage.unhook(queue, list);
   s.queues.destroy(queue);
+  if (queue.finishedBytes > 0) s.archive.noteDeletion(s.logTimeMs);
+  s.archive.removeCohorts(queue, queue.cohorts.flat());
   s.emitQueueEvent(EventType.queueDeleted, queue);
   s.feed?.destroyed(queue);
   s.garbage.dying.push({ queue, after: s.garbage.unhooked });
@@ -107,7 +106,7 @@ export function sweepGarbage(s: State): void {
     if (jobs.expireMs(row) !== 0) s.expiries.remove(row);
     // The search index deletes the rows that it knows with their queue. A row that has changed since needs its own deletion.
     if (s.feed?.isChanged(row)) s.feed.deleted(jobs.seq(row));
-    s.deleted.add(jobs.seq(row), s.archive.next.segment);
+    addTombstone(s, jobs.seq(row));
     freeJob(s, row);
   });
   s.deferred.sort((a, b) => (a.rank ?? 0) - (b.rank ?? 0));

@@ -11,6 +11,7 @@ import { List, priorities, type Queue, schedulerList } from "../core/tables/queu
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { explainQueue } from "./explain.js";
+import { type QueueRetention, retentionOf } from "./retention.js";
 
 /** A queue with its settings and counters. */
 export interface QueueRecord extends QueueSettings {
@@ -31,6 +32,12 @@ export interface QueueRecord extends QueueSettings {
   failed: number;
   /** When the job that is next in line was created, or 0 if no job is pending. */
   oldestPendingMs: number;
+  /** The queue's own retention settings, if it has any. */
+  retention: QueueRetention | undefined;
+  /** The space in the archive that the values of unfinished jobs use. */
+  unfinishedBytes: number;
+  /** The space in the archive that finished jobs and their values use. */
+  finishedBytes: number;
 }
 
 /** Yields a tenant's queues, oldest first. */
@@ -58,6 +65,9 @@ function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
     enqueued: live + q.completed + q.dead + q.cancelled,
     failed: q.failed,
     oldestPendingMs: oldestPendingMs(s, q),
+    retention: retentionOf(q),
+    unfinishedBytes: q.unfinishedBytes,
+    finishedBytes: q.finishedBytes,
   };
 }
 

@@ -59,6 +59,7 @@ import {
   type WorkerRecord,
   workerRecords,
 } from "./read-queues.js";
+import { pinnedSegments } from "./retention.js";
 import { nextTimerMs } from "./time.js";
 
 /** The parts of a job ID, as `parseJobId` returns them. */
@@ -440,13 +441,43 @@ export class JobReads {
     return { ...this.state.archive.next };
   }
 
-  /** The archive segments, and how many finished jobs each contains at least. */
-  get archiveSegments(): { number: number; jobs: number }[] {
-    return this.state.archive.segments.map(({ number, counts }) => {
-      let jobs = 0;
-      for (const { completed, dead, cancelled } of counts.values()) jobs += completed + dead + cancelled;
-      return { number, jobs };
-    });
+  /** The archive segments, with the number of valid job records and the size of all records in use. */
+  get archiveSegments(): { number: number; jobs: number; liveBytes: number }[] {
+    const { archive, queues } = this.state;
+    const jobs = new Map<number, number>();
+    for (const queue of queues.bySerial.values())
+      for (const cohort of queue.cohorts.flat())
+        jobs.set(cohort.segment, (jobs.get(cohort.segment) ?? 0) + cohort.jobs);
+    return [...archive.segments.values()].map((segment) => ({ ...segment, jobs: jobs.get(segment.number) ?? 0 }));
+  }
+
+  /**
+   * Returns the size of a segment's records that are in use, including their overhead, or undefined if the engine has
+   * dropped the segment.
+   */
+  liveBytesOfSegment(number: number): number | undefined {
+    return this.state.archive.segments.get(number)?.liveBytes;
+  }
+
+  /** The segments that must not be compacted yet, because they have garbage that a callback still needs. */
+  get pinnedSegments(): Set<number> {
+    return pinnedSegments(this.state);
+  }
+
+  /** The space in the archive that all queues use. See the fields of `QueueRecord` with the same names. */
+  get archiveUsage(): { unfinishedBytes: number; finishedBytes: number } {
+    const { unfinishedBytes, finishedBytes } = this.state.archive;
+    return { unfinishedBytes, finishedBytes };
+  }
+
+  /** The index of the last entry that asked the nodes to erase deleted data from their files, or 0. */
+  get erasureIndex(): number {
+    return this.state.archive.erasureIndex;
+  }
+
+  /** The log time of the first deletion after `erasureIndex`, or 0 if there has been none. */
+  get deletedSinceMs(): number {
+    return this.state.archive.deletedSinceMs;
   }
 
   /**

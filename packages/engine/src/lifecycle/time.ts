@@ -126,6 +126,7 @@ export function stepClock(s: State, ms: number): void {
 
   s.requestIds.move(ms);
   s.counters.move(ms);
+  s.archive.deletedSinceMs = moved(s.archive.deletedSinceMs, ms);
   for (const queue of s.queues.bySerial.values()) {
     s.touchQueue(queue);
     queue.moveTimes(ms);

@@ -72,10 +72,7 @@ export function* queueRows(
 
 export function queueMessage(row: QueueRow): Queue {
   return toMessage(QueueSchema, {
-    retention: undefined,
     textIndex: false,
-    unfinishedBytes: 0,
-    finishedBytes: 0,
     ...row,
     inPerSecond: row.enqueuedPerSecond,
     outPerSecond: row.startedPerSecond,

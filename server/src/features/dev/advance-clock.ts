@@ -4,6 +4,7 @@ import { internalCommand, type VirtualClock } from "@corvo/replica";
 import { type RpcError, rejected } from "@corvo/transport";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { NodeDeps } from "../../shards/deps.js";
+import { everythingExpired } from "../retention/retention.js";
 
 type AdvanceClockDeps = Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs"> & Pick<NodeDeps, "shards">;
 
@@ -35,8 +36,7 @@ export async function advanceClock(
     await Promise.all(replicas.map((replica) => replica.call(internalCommand(Verb.TICK))));
     if (nextMs > targetMs) break;
   }
-  for (const replica of replicas)
-    replica.purge({ endedBeforeMs: Math.max(0, clock.nowMs() - deps.options.retentionMs) });
+  for (const replica of replicas) replica.purge(everythingExpired(deps, replica));
 }
 
 /** Waits until every command has been applied and each schedule knows its next run. */

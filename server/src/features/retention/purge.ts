@@ -11,6 +11,7 @@ import { noteChange } from "../../rpc/changes.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import { toRpcError } from "../../util/messages.js";
+import { everythingExpired } from "./retention.js";
 
 type PurgeDeps = Pick<RpcDeps, "replica" | "options" | "log" | "guard" | "nowMs"> & Pick<NodeDeps, "shards">;
 
@@ -20,8 +21,8 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
       "INVALID_VALUE",
       "A purge deletes the finished jobs of all namespaces. Send it to the default namespace, or use a bulk delete to clean up one namespace.",
     );
-  const ageMs = olderThan === "" ? deps.options.retentionMs : parseDuration(olderThan);
-  if (!(ageMs >= 0))
+  const ageMs = olderThan === "" ? undefined : parseDuration(olderThan);
+  if (ageMs !== undefined && !(ageMs >= 0))
     throw rejected("INVALID_VALUE", "Invalid older_than: use a duration of zero or more, such as 24h, 30m or 0s.", {
       field: "older_than",
     });
@@ -30,13 +31,20 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
     call.addHeader("corvo-validate-only", "true");
     return purged;
   }
-  // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
-  const endedBeforeMs = Math.max(0, Math.floor(Math.max(deps.nowMs(), deps.replica.engine.logTimeMs) - ageMs) + 1);
   // The command can wait for a shard's leader, and the caller can lose its access meanwhile.
   const mayContinue = (): boolean => deps.guard.isUnchanged(call);
-  const command = { ...purgeCommand({ endedBeforeMs, dropsDeleted: true }), mayContinue };
   noteChange(call);
-  const outcomes = await Promise.all(deps.shards.map(({ relay }) => relay.call(command)));
+  const outcomes = await Promise.all(
+    deps.shards.map(({ relay, replica }) => {
+      // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
+      const nowMs = Math.max(deps.nowMs(), replica.engine.logTimeMs);
+      const what =
+        ageMs === undefined
+          ? everythingExpired(deps, replica)
+          : { endedBeforeMs: Math.max(0, Math.floor(nowMs - ageMs) + 1) };
+      return relay.call({ ...purgeCommand(what), mayContinue });
+    }),
+  );
   for (const outcome of outcomes) {
     if (isRefusal(outcome)) continue;
     const result = fromBinary(PurgeResultSchema, outcome);

@@ -1,6 +1,6 @@
-// Frees disk space when it runs short, by giving up whatever the server can do without: first the search index, then expired and
-// deleted jobs, then the older snapshot and the log that the newest snapshot contains. It never deletes a job whose retention has
-// not expired; only an operator does that, with `corvo purge`. The shards share one disk, so they take turns:
+// Frees disk space when it runs short, by giving up whatever the server can do without: first the search index, then the
+// older snapshot and the log that the newest snapshot contains. It never deletes a job whose retention has not expired;
+// only an operator does that, with `corvo purge`. The shards share one disk, so they take turns:
 // their snapshots could otherwise keep each other from fitting for ever.
 
 import { repeat } from "@corvo/protocol";
@@ -20,17 +20,14 @@ const indexBytesPerByte = 2;
 /** Starts the retention of each shard, and the reclaimer. */
 export function startReclaiming(shards: readonly ReclaimerDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
   const [{ clock }] = shards;
-  const parts = shards.map((deps): Part => ({ deps, retention: new Retention(deps), rebuildAfterMs: 0 }));
-  const reclaimer = new Reclaimer(parts);
-  const stops = [
-    ...parts.map(({ retention }) => repeat(clock, retention.intervalMs, () => retention.purge())),
-    repeat(clock, checkIntervalMs, () => {
-      for (const { retention } of parts) retention.catchUp();
-      reclaimer.check();
-    }),
-  ];
+  const retentions = shards.map(({ replica, options, nowMs }) => new Retention({ options, shards, nowMs }, replica));
+  const reclaimer = new Reclaimer(shards.map((deps) => ({ deps, rebuildAfterMs: 0 })));
+  const stop = repeat(clock, checkIntervalMs, () => {
+    for (const retention of retentions) retention.check();
+    reclaimer.check();
+  });
   const close = async (): Promise<void> => {
-    for (const stop of stops) stop();
+    stop();
     await reclaimer.whenIdle();
   };
   return { reclaimer, close };
@@ -39,7 +36,6 @@ export function startReclaiming(shards: readonly ReclaimerDeps[]): { reclaimer: 
 /** What the reclaimer keeps for one shard. */
 interface Part {
   readonly deps: ReclaimerDeps;
-  readonly retention: Retention;
   rebuildAfterMs: number;
 }
 
@@ -98,7 +94,6 @@ async function giveUpDerivedData(part: Part): Promise<boolean> {
   const { view, log, archive, replica } = shard;
   const spare = await spareBytes(options);
   if (spare < 0 || shard.isDiskFull) {
-    part.retention.freeSpace();
     if (view === undefined || view.isSuspended) return true;
     await view.suspend();
     part.rebuildAfterMs = clock.monotonicMs() + rebuildPauseMs;

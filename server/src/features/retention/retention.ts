@@ -1,41 +1,48 @@
-// Decides when the leader of a shard deletes finished jobs whose retention has expired: at regular intervals, soon after the
-// start, and whenever disk space is short. The engine deletes whole archive segments, so a segment must not collect jobs for long.
-import type { RpcDeps } from "../../rpc/deps.js";
+// Turns the server's retention flags into the command with which a shard's leader deletes finished jobs. The engine
+// applies the settings of each queue itself.
 
-/** However long the retention, jobs of different periods need only this many segments, each of which is a file. */
-const periodsMax = 200;
+import type { Purge, Replica } from "@corvo/replica";
+import type { ServerOptions } from "../../config/options.js";
 
+export interface RetentionDeps {
+  readonly options: ServerOptions;
+  readonly shards: readonly { readonly replica: Replica }[];
+  nowMs(): number;
+}
+
+/** Returns the part of a purge that deletes a shard's jobs that are too old or take too much space. */
+export function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purge {
+  const maxBytes = options.retentionBytesMax;
+  // A shard may use what the others leave free, and always its equal share.
+  let free = maxBytes;
+  for (const other of shards) if (other.replica !== replica) free -= other.replica.engine.archiveUsage.finishedBytes;
+  const shardMaxBytes = Math.max(free, Math.ceil(maxBytes / shards.length));
+  return { retention: { ...options.retentionByState, maxBytes, shardMaxBytes } };
+}
+
+/** Returns a purge that deletes the expired jobs, and also the expired batches and chains. */
+export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge {
+  const forgetBeforeMs = Math.max(0, Math.floor(deps.nowMs() - deps.options.retentionMs));
+  return { ...expiredJobs(deps, replica), forgetBeforeMs };
+}
+
+/** Runs the retention of one shard while this node leads it. */
 export class Retention {
-  /** A short retention is checked more often than `--retention-interval` says, because its jobs would stay many times as long. */
-  readonly intervalMs: number;
-  /** A process that restarts often would never reach the end of an interval. */
-  private isPurgeDue: boolean;
+  /** Finding expired batches and chains means reading all of them, so it is done only from this monotonic time on. */
+  private nextFullPurgeMs = 0;
 
-  constructor(private readonly deps: Pick<RpcDeps, "replica" | "options" | "nowMs">) {
-    const { retentionMs, retentionIntervalMs } = deps.options;
-    this.intervalMs = Math.min(retentionIntervalMs, Math.max(1000, Math.floor(retentionMs / 10)));
-    this.isPurgeDue = deps.replica.engine.archiveSegments.length > 0;
-  }
+  constructor(
+    private readonly deps: RetentionDeps,
+    private readonly replica: Replica,
+  ) {}
 
-  /** Call it every `intervalMs`. */
-  purge(dropsDeleted = false): void {
-    const { replica, options } = this.deps;
-    this.isPurgeDue = !replica.serving;
-    const segmentSpanMs = Math.max(this.intervalMs, Math.floor(options.retentionMs / periodsMax));
-    replica.purge({ endedBeforeMs: this.expiredBeforeMs, segmentSpanMs, dropsDeleted });
-  }
-
-  /** Call it every second. It does the purge that was due at the start, or while this node was not the leader. */
-  catchUp(): void {
-    if (this.isPurgeDue) this.purge();
-  }
-
-  /** Purges now if that frees any space, including the space of jobs that were deleted. */
-  freeSpace(): void {
-    if (this.deps.replica.engine.canPurge(this.expiredBeforeMs)) this.purge(true);
-  }
-
-  private get expiredBeforeMs(): number {
-    return Math.max(0, this.deps.nowMs() - this.deps.options.retentionMs);
+  /** Call it every second. It logs nothing if there is nothing to delete. */
+  check(): void {
+    const { deps, replica } = this;
+    const { clock, retentionMs, retentionIntervalMs } = deps.options;
+    if (!replica.serving || replica.engine.unused) return;
+    if (clock.monotonicMs() < this.nextFullPurgeMs) return replica.purge(expiredJobs(deps, replica));
+    this.nextFullPurgeMs = clock.monotonicMs() + Math.min(retentionIntervalMs, retentionMs / 10);
+    replica.purge(everythingExpired(deps, replica));
   }
 }

@@ -2,7 +2,6 @@
 
 import { snapshotEventsMax } from "../limits.js";
 import type { ObjectCut, State } from "../state.js";
-import type { ArchiveSegment } from "../tables/archive.js";
 import type { ArenaCut } from "../tables/arena.js";
 import type { EventsCopy } from "../tables/events.js";
 import type { PagesCut } from "../tables/pages.js";
@@ -18,15 +17,7 @@ import {
   ObjectWriter,
   writeChunk,
 } from "./format.js";
-import {
-  eventsPerObject,
-  NumberList,
-  writeEvents,
-  writeNumbers,
-  writeQueue,
-  writeSegment,
-  writeWorker,
-} from "./objects.js";
+import { eventsPerObject, NumberList, writeEvents, writeNumbers, writeQueue, writeWorker } from "./objects.js";
 
 /** A snapshot that is being read. */
 export interface SnapshotCut {
@@ -57,11 +48,10 @@ class Cut implements SnapshotCut, ObjectCut {
   private readonly texts: ArenaCut;
   private readonly queues: Queue[];
   private readonly workers: Worker[] = [];
-  private readonly segments: ArchiveSegment[];
   private readonly events: EventsCopy;
   private readonly numbers: [number, number[]][];
   /** The old content of the objects that have changed since the snapshot started. */
-  private readonly kept = new Map<Queue | Worker | ArchiveSegment, Uint8Array>();
+  private readonly kept = new Map<Queue | Worker, Uint8Array>();
   private readonly objects = new ObjectWriter();
   private readonly one = new ObjectWriter();
   private sent = 0;
@@ -91,7 +81,6 @@ class Cut implements SnapshotCut, ObjectCut {
       queueSerial: s.queues.lastSerial,
       archiveSegment: archive.next.segment,
       archiveOffset: archive.next.offset,
-      archiveSpanMs: archive.segmentSpanMs,
       lastEvent: s.events.lastSeq,
       jobRows: s.jobs.rows,
 
@@ -111,7 +100,6 @@ class Cut implements SnapshotCut, ObjectCut {
     this.texts = s.arena.cut();
     this.queues = s.queues.byNumber.filter((queue) => queue !== undefined) as Queue[];
     for (let worker = s.workers.oldest; worker !== undefined; worker = worker.newer) this.workers.push(worker);
-    this.segments = archive.segments.slice();
     this.events = s.events.copy(snapshotEventsMax);
     this.numbers = [
       [NumberList.freeQueues, s.queues.freeNumbers.slice()],
@@ -119,11 +107,9 @@ class Cut implements SnapshotCut, ObjectCut {
       [NumberList.garbage, garbage.waiting()],
       [NumberList.dyingQueues, garbage.dying.map(({ queue }) => queue.number)],
       [NumberList.dyingAfter, garbage.dying.map(({ after }) => after)],
+      [NumberList.archive, archive.save()],
     ];
     s.cut = this;
-    archive.beforeChange = (segment) => {
-      if (segment.cutSerial !== serial) this.keep(segment, (w) => writeSegment(w, segment));
-    };
   }
 
   keepQueue(queue: Queue): void {
@@ -132,7 +118,7 @@ class Cut implements SnapshotCut, ObjectCut {
   keepWorker(worker: Worker): void {
     this.keep(worker, (w) => writeWorker(w, worker));
   }
-  private keep(object: Queue | Worker | ArchiveSegment, write: (w: ObjectWriter) => void): void {
+  private keep(object: Queue | Worker, write: (w: ObjectWriter) => void): void {
     object.cutSerial = this.serial;
     this.one.reset();
     write(this.one);
@@ -209,8 +195,6 @@ class Cut implements SnapshotCut, ObjectCut {
     i -= this.queues.length;
     if (i < this.workers.length) return this.put(w, this.workers[i], writeWorker);
     i -= this.workers.length;
-    if (i < this.segments.length) return this.put(w, this.segments[i], writeSegment);
-    i -= this.segments.length;
     if (i * eventsPerObject < this.events.count) {
       writeEvents(w, this.events, i * eventsPerObject);
       return true;
@@ -221,7 +205,7 @@ class Cut implements SnapshotCut, ObjectCut {
     return true;
   }
 
-  private put<T extends Queue | Worker | ArchiveSegment>(
+  private put<T extends Queue | Worker>(
     w: ObjectWriter,
     object: T,
     write: (w: ObjectWriter, object: T) => void,
@@ -268,7 +252,6 @@ class Cut implements SnapshotCut, ObjectCut {
   release(): void {
     if (this.s.cut !== this) return;
     this.s.cut = undefined;
-    this.s.archive.beforeChange = () => {};
     for (const { pages } of this.tables) pages.end();
     this.texts.end();
     this.kept.clear();

@@ -15,7 +15,7 @@ export const ChunkKind = {
    * format.
    */
   header: 1,
-  /** A part of the stream of objects: lists of numbers, queues, workers, archive segments and events. */
+  /** A part of the stream of objects: lists of numbers, queues, workers and events. */
   objects: 2,
   /** Pages of a table. The parameters are the table's number and the number of pages. */
   pages: 3,
@@ -33,7 +33,7 @@ export const chunkHeaderBytes = 16;
 export const chunkBytesMax = 512 * 1024;
 
 /** The types of objects. Each object in the stream consists of its length, its type and its content. */
-export const ObjectType = { numbers: 1, queue: 2, worker: 3, segment: 4, done: 5, events: 6 } as const;
+export const ObjectType = { numbers: 1, queue: 2, worker: 3, done: 5, events: 6 } as const;
 
 /** The fields of the header, in order. The row counts of the features' paged tables follow them. */
 export const headerFields = [
@@ -49,7 +49,6 @@ export const headerFields = [
   "queueSerial",
   "archiveSegment",
   "archiveOffset",
-  "archiveSpanMs",
   "lastEvent",
   "jobRows",
 
@@ -119,6 +118,10 @@ export class ObjectWriter {
     this.view.setFloat64(this.pos, value, true);
     this.pos += 8;
   }
+  doubles(values: readonly number[]): void {
+    this.u32(values.length);
+    for (const value of values) this.f64(value);
+  }
   raw(bytes: Uint8Array): void {
     this.u32(bytes.length);
     if (bytes.length > 0) this.append(bytes);
@@ -166,6 +169,11 @@ export class ObjectReader {
     ensure(this.pos + 8 <= this.bytes.length, "an object of the snapshot is truncated");
     this.pos += 8;
     return this.view.getFloat64(this.pos - 8, true);
+  }
+  doubles(): number[] {
+    const values: number[] = [];
+    for (let left = this.u32(); left > 0; left--) values.push(this.f64());
+    return values;
   }
   raw(): Uint8Array<ArrayBuffer> {
     const length = this.u32();

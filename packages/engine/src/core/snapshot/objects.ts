@@ -1,11 +1,10 @@
-// Writes and reads the parts of the state that are objects instead of table rows: queues, workers, archive segments and
-// recent events.
+// Writes and reads the parts of the state that are objects instead of table rows: queues, workers and recent events.
 
 import { decodeUtf8 } from "@corvo/protocol";
 import { always } from "../hooks.js";
 import type { State } from "../state.js";
-import type { ArchiveSegment } from "../tables/archive.js";
 import { encodeUtf8, noBytes } from "../tables/bytes.js";
+import { Cohort, finishedIndex } from "../tables/cohorts.js";
 import { EventType } from "../tables/event-types.js";
 import type { EventExtra, EventQueue, EventsCopy, EventWorker } from "../tables/events.js";
 import { ensure } from "../tables/invariant.js";
@@ -14,13 +13,19 @@ import { Worker } from "../tables/workers.js";
 import { ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 /** Identifies the lists of numbers that are stored outside the tables. */
-export const NumberList = { freeQueues: 1, freeWorkers: 2, garbage: 3, dyingQueues: 4, dyingAfter: 5 } as const;
+export const NumberList = {
+  freeQueues: 1,
+  freeWorkers: 2,
+  garbage: 3,
+  dyingQueues: 4,
+  dyingAfter: 5,
+  archive: 6,
+} as const;
 
 export function writeNumbers(w: ObjectWriter, list: number, numbers: readonly number[]): void {
   w.begin(ObjectType.numbers);
   w.u32(list);
-  w.u32(numbers.length);
-  for (const number of numbers) w.f64(number);
+  w.doubles(numbers);
   w.end();
 }
 
@@ -31,8 +36,6 @@ export function writeQueue(w: ObjectWriter, q: Queue): void {
   w.u32(q.namespace);
   w.raw(q.nameBytes);
   w.f64(q.createdMs);
-  w.u32(q.bornSegment);
-  w.u32(q.bornOffset);
   w.u32((q.paused ? 1 : 0) | (q.destroyed ? 2 : 0));
   w.u32(q.epoch);
   for (let list = 0; list < listsPerQueue; list++) {
@@ -41,12 +44,15 @@ export function writeQueue(w: ObjectWriter, q: Queue): void {
     w.u32(q.count[list]);
   }
   for (const counter of [q.completed, q.dead, q.cancelled, q.failed]) w.f64(counter);
+  for (const bytes of [q.unfinishedBytes, q.finishedBytes, q.retention.maxBytes]) w.f64(bytes);
+  w.doubles(q.retention.keepMs);
+  const cohorts = q.cohorts.flat();
+  w.u32(cohorts.length);
+  for (const cohort of cohorts) w.doubles(cohort.save());
   w.u32(q.gates.length);
   for (const gate of q.gates) {
-    const saved = gate.save();
     w.u32(gate.kind);
-    w.u32(saved.length);
-    for (const number of saved) w.f64(number);
+    w.doubles(gate.save());
   }
   w.end();
 }
@@ -66,20 +72,6 @@ export function writeWorker(w: ObjectWriter, worker: Worker): void {
   w.end();
 }
 
-export function writeSegment(w: ObjectWriter, segment: ArchiveSegment): void {
-  w.begin(ObjectType.segment);
-  w.u32(segment.number);
-  w.f64(segment.newestMs);
-  w.u32(segment.counts.size);
-  for (const [serial, counts] of segment.counts) {
-    w.f64(serial);
-    w.u32(counts.completed);
-    w.u32(counts.dead);
-    w.u32(counts.cancelled);
-  }
-  w.end();
-}
-
 /** The lists of numbers that a restore has read so far. */
 export type NumberLists = Map<number, number[]>;
 
@@ -87,13 +79,9 @@ export type NumberLists = Map<number, number[]>;
 export function readObject(s: State, type: number, bytes: Uint8Array, lists: NumberLists): void {
   const r = new ObjectReader(bytes);
   switch (type) {
-    case ObjectType.numbers: {
-      const list = r.u32();
-      const numbers: number[] = [];
-      for (let left = r.u32(); left > 0; left--) numbers.push(r.f64());
-      lists.set(list, numbers);
+    case ObjectType.numbers:
+      lists.set(r.u32(), r.doubles());
       break;
-    }
     case ObjectType.queue:
       readQueue(s, r);
       break;
@@ -111,13 +99,6 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
     case ObjectType.events:
       readEvents(s, r);
       break;
-    case ObjectType.segment: {
-      const segment: ArchiveSegment = { number: r.u32(), newestMs: r.f64(), counts: new Map(), cutSerial: 0 };
-      for (let left = r.u32(); left > 0; left--)
-        segment.counts.set(r.f64(), { completed: r.u32(), dead: r.u32(), cancelled: r.u32() });
-      s.archive.segments.push(segment);
-      break;
-    }
   }
   r.done();
 }
@@ -141,8 +122,6 @@ function readQueue(s: State, r: ObjectReader): void {
     namespace: r.u32(),
     nameBytes: r.raw(),
     createdMs: r.f64(),
-    bornSegment: r.u32(),
-    bornOffset: r.u32(),
   });
   const flags = r.u32();
   q.paused = (flags & 1) !== 0;
@@ -158,11 +137,16 @@ function readQueue(s: State, r: ObjectReader): void {
   q.dead = r.f64();
   q.cancelled = r.f64();
   q.failed = r.f64();
+  q.unfinishedBytes = r.f64();
+  q.finishedBytes = r.f64();
+  q.retention = { maxBytes: r.f64(), keepMs: r.doubles() };
+  for (let left = r.u32(); left > 0; left--) {
+    const cohort = Cohort.restore(r.doubles());
+    q.cohorts[finishedIndex(cohort.state)].push(cohort);
+  }
   for (let gates = r.u32(); gates > 0; gates--) {
     const kind = r.u32();
-    const saved: number[] = [];
-    for (let left = r.u32(); left > 0; left--) saved.push(r.f64());
-    const gate = s.hooks.restoreGate.first(always, kind, saved, s, q);
+    const gate = s.hooks.restoreGate.first(always, kind, r.doubles(), s, q);
     ensure(gate !== undefined, `queue ${q.name} has a gate of the unknown kind ${kind}`);
     s.queues.setGates(q, [...q.gates, gate]);
   }

@@ -162,7 +162,10 @@ class Restore {
     s.workers.freeNumbers = this.numbers(NumberList.freeWorkers);
     s.archive.next.segment = h.archiveSegment;
     s.archive.next.offset = h.archiveOffset;
-    s.archive.segmentSpanMs = h.archiveSpanMs;
+    s.archive.restore(
+      this.numbers(NumberList.archive),
+      s.queues.byNumber.filter((queue) => queue !== undefined),
+    );
     s.events.restored(h.lastEvent);
     const { garbage } = s;
     garbage.lists = this.numbers(NumberList.garbage);

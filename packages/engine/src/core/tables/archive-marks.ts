@@ -1,35 +1,28 @@
-// Archive records cannot be changed, so this table remembers which of them were superseded by a retry or a move.
+// A job that was retried or moved after it had finished has several records in the archive. This table remembers which
+// of them is the current one.
 
 import { HashIndex, hashNumber } from "./hash-index.js";
 import { Pages } from "./pages.js";
 
 enum F {
   seq = 0,
+  cohort = 1,
 }
 enum I {
-  segment = 2,
-  offset = 3,
-  kind = 4,
-  next = 5,
+  segment = 4,
+  offset = 5,
+  next = 6,
 }
 
-/** What a mark says about a job's archive records. */
-export const MarkKind = {
-  /** The job is running again, so none of its records is valid. */
-  revived: 1,
-  /** Only the record at the mark's position is valid. */
-  moved: 2,
-} as const;
-
 /**
- * Has one mark for each job that was retried or moved after it had finished. A mark is removed when retention drops its
- * segment. A row whose `kind` is 0 is free.
+ * Has one mark for each such job while it is finished. A mark means nothing once the cohort of its record is gone, and
+ * `keepOnly` removes it later. A row whose `cohort` is 0 is free.
  */
 export class ArchiveMarks extends Pages {
   private readonly index = new HashIndex();
 
   constructor(private readonly seed: number) {
-    super(24, I.next);
+    super(32, I.next);
   }
 
   override get bytes(): number {
@@ -37,19 +30,20 @@ export class ArchiveMarks extends Pages {
   }
 
   find(seq: number): number {
+    if (this.used === 0) return -1;
     for (let mark = this.index.first(hashNumber(this.seed, seq)); mark !== -1; mark = this.index.next())
       if (this.seq(mark) === seq) return mark;
     return -1;
   }
 
-  set(seq: number, kind: number, segment: number, offset: number): void {
+  set(seq: number, cohort: number, segment: number, offset: number): void {
     let mark = this.find(seq);
     if (mark === -1) {
       mark = this.allocate();
       this.setNum(mark, F.seq, seq);
       this.index.add(hashNumber(this.seed, seq), mark);
     } else this.touch(mark);
-    this.setInt(mark, I.kind, kind);
+    this.setNum(mark, F.cohort, cohort);
     this.setInt(mark, I.segment, segment);
     this.setInt(mark, I.offset, offset);
   }
@@ -57,21 +51,21 @@ export class ArchiveMarks extends Pages {
   remove(mark: number): void {
     this.touch(mark);
     this.index.remove(hashNumber(this.seed, this.seq(mark)), mark);
-    this.setInt(mark, I.kind, 0);
+    this.setNum(mark, F.cohort, 0);
     this.release(mark);
   }
 
-  /** Removes the marks of all segments up to and including this one. */
-  dropThrough(segment: number): void {
+  /** Removes the marks of all other cohorts. */
+  keepOnly(cohorts: ReadonlySet<number>): void {
     for (let mark = 0; mark < this.rows; mark++)
-      if (this.kind(mark) !== 0 && this.segment(mark) <= segment) this.remove(mark);
+      if (!this.isFree(mark) && !cohorts.has(this.cohort(mark))) this.remove(mark);
   }
 
   seq(mark: number): number {
     return this.num(mark, F.seq);
   }
-  kind(mark: number): number {
-    return this.int(mark, I.kind);
+  cohort(mark: number): number {
+    return this.num(mark, F.cohort);
   }
   segment(mark: number): number {
     return this.int(mark, I.segment);
@@ -79,14 +73,17 @@ export class ArchiveMarks extends Pages {
   offset(mark: number): number {
     return this.int(mark, I.offset);
   }
+  isFree(mark: number): boolean {
+    return this.cohort(mark) === 0;
+  }
 
   restored(rows: number): void {
-    this.finishRestore(rows, (mark) => this.kind(mark) === 0);
+    this.finishRestore(rows, (mark) => this.isFree(mark));
     for (let mark = 0; mark < rows; mark++)
-      if (this.kind(mark) !== 0) this.index.add(hashNumber(this.seed, this.seq(mark)), mark);
+      if (!this.isFree(mark)) this.index.add(hashNumber(this.seed, this.seq(mark)), mark);
   }
 
   freeRows(): number {
-    return this.countFree((mark) => this.kind(mark) === 0);
+    return this.countFree((mark) => this.isFree(mark));
   }
 }

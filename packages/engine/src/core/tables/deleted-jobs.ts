@@ -1,93 +1,112 @@
-// Tombstones that hide deleted jobs for as long as the archive may still contain their records.
+// Tombstones for deleted jobs, and for archive records that are no longer valid.
+//
+// A tombstone in a cohort hides the job's records in that cohort, and lasts as long as the cohort. A tombstone without a
+// cohort says that the job was deleted, so that its worker gets the right error. It lasts for the server's retention.
 
-import { HashIndex, hashNumber } from "./hash-index.js";
+import { HashIndex, hashMore, hashNumber } from "./hash-index.js";
 import { Pages } from "./pages.js";
 
 /** Each row covers this many sequence numbers, with one bit for each. */
 const span = 512;
 const words = span / 32;
-const bitsAt = 4;
+const bitsAt = 8;
+const noCohort = 0;
 
 enum F {
   block = 0,
+  cohort = 1,
+  changedMs = 2,
 }
 enum I {
-  segment = 2,
-  next = 3,
+  isUsed = 6,
+  next = 7,
 }
 
-/**
- * Stores one bit for each sequence number, so a million consecutive jobs take 160 KB. A row is removed when retention
- * drops the archive segment that was open when the row last changed. A row whose `segment` is 0 is free.
- */
+/** Stores one bit for each sequence number, so a million consecutive jobs take 190 KB. */
 export class DeletedJobs extends Pages {
   private readonly index = new HashIndex();
 
   constructor(private readonly seed: number) {
-    super(16 + span / 8, I.next);
+    super(bitsAt * 4 + span / 8, I.next);
   }
 
   override get bytes(): number {
     return super.bytes + this.index.bytes;
   }
 
-  has(seq: number): boolean {
+  has(seq: number, cohort = noCohort): boolean {
     if (this.used === 0) return false;
     const block = Math.floor(seq / span);
-    const row = this.find(block);
+    const row = this.find(block, cohort);
     const bit = seq - block * span;
     return row !== -1 && (this.int(row, bitsAt + (bit >>> 5)) & (1 << (bit & 31))) !== 0;
   }
 
-  add(seq: number, segment: number): void {
+  add(seq: number, nowMs: number, cohort = noCohort): void {
     const block = Math.floor(seq / span);
-    let row = this.find(block);
+    let row = this.find(block, cohort);
     if (row === -1) {
       row = this.allocate();
       this.setNum(row, F.block, block);
+      this.setNum(row, F.cohort, cohort);
+      this.setInt(row, I.isUsed, 1);
       for (let i = 0; i < words; i++) this.setInt(row, bitsAt + i, 0);
-      this.index.add(hashNumber(this.seed, block), row);
+      this.index.add(this.hash(block, cohort), row);
     } else this.touch(row);
     const bit = seq - block * span;
-    this.setInt(row, I.segment, segment);
+    this.setNum(row, F.changedMs, nowMs);
     this.setInt(row, bitsAt + (bit >>> 5), this.int(row, bitsAt + (bit >>> 5)) | (1 << (bit & 31)));
   }
 
-  /** Forgets the deletions that happened while this archive segment or an older one was open. */
-  dropThrough(segment: number): void {
+  /** Removes the tombstones of all other cohorts. */
+  keepOnly(cohorts: ReadonlySet<number>): void {
+    this.removeIf((row) => this.cohort(row) !== noCohort && !cohorts.has(this.cohort(row)));
+  }
+
+  /** Removes the tombstones without a cohort whose row last changed before this time. */
+  forgetBefore(ms: number): void {
+    this.removeIf((row) => this.cohort(row) === noCohort && this.num(row, F.changedMs) < ms);
+  }
+
+  private removeIf(isUnwanted: (row: number) => boolean): void {
     for (let row = 0; row < this.rows; row++) {
-      if (this.isFree(row) || this.segment(row) > segment) continue;
+      if (this.isFree(row) || !isUnwanted(row)) continue;
       this.touch(row);
-      this.index.remove(hashNumber(this.seed, this.block(row)), row);
-      this.setInt(row, I.segment, 0);
+      this.index.remove(this.hash(this.block(row), this.cohort(row)), row);
+      this.setInt(row, I.isUsed, 0);
       this.release(row);
     }
   }
 
-  private find(block: number): number {
-    for (let row = this.index.first(hashNumber(this.seed, block)); row !== -1; row = this.index.next())
-      if (this.block(row) === block) return row;
+  private hash(block: number, cohort: number): number {
+    return hashMore(hashNumber(this.seed, block), cohort);
+  }
+
+  private find(block: number, cohort: number): number {
+    for (let row = this.index.first(this.hash(block, cohort)); row !== -1; row = this.index.next())
+      if (this.block(row) === block && this.cohort(row) === cohort) return row;
     return -1;
   }
 
-  block(row: number): number {
+  private block(row: number): number {
     return this.num(row, F.block);
   }
-  segment(row: number): number {
-    return this.int(row, I.segment);
+  private cohort(row: number): number {
+    return this.num(row, F.cohort);
   }
   isFree(row: number): boolean {
-    return this.segment(row) === 0;
+    return this.int(row, I.isUsed) === 0;
   }
-  /** Returns the bits of a row for `contentDigest`. */
-  bits(row: number): number[] {
-    return Array.from({ length: words }, (_, i) => this.int(row, bitsAt + i) >>> 0);
+  /** Returns the content of a row for `contentDigest`. */
+  content(row: number): number[] {
+    const bits = Array.from({ length: words }, (_, i) => this.int(row, bitsAt + i) >>> 0);
+    return [this.block(row), this.cohort(row), this.num(row, F.changedMs), ...bits];
   }
 
   restored(rows: number): void {
     this.finishRestore(rows, (row) => this.isFree(row));
     for (let row = 0; row < rows; row++)
-      if (!this.isFree(row)) this.index.add(hashNumber(this.seed, this.block(row)), row);
+      if (!this.isFree(row)) this.index.add(this.hash(this.block(row), this.cohort(row)), row);
   }
 
   freeRows(): number {

@@ -3,6 +3,7 @@
 // chooses the next job.
 
 import { decodeUtf8 } from "@corvo/protocol";
+import { type Cohort, finishedStates, noRetentionSettings } from "./cohorts.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState, type JobTable } from "./job-table.js";
 import { Activity, type QueueTotals, RateMeter } from "./queue-metrics.js";
@@ -95,7 +96,7 @@ export function listOf(jobs: JobTable, row: number, state: number): number {
 export class Queue {
   /** Job rows refer to the queue by this number. It is reused after the queue is destroyed and its rows are freed. */
   readonly number: number;
-  /** Unique keys and archive counters refer to the queue by this number, which is never reused. */
+  /** Unique keys and the search index refer to the queue by this number, which is never reused. */
   readonly serial: number;
   /** The number of the queue's namespace, which is 0 for `default`. */
   readonly namespace: number;
@@ -107,11 +108,6 @@ export class Queue {
   readonly ownBytes: Uint8Array<ArrayBuffer>;
   /** The log time at which the queue was first used, in Unix milliseconds. */
   readonly createdMs: number;
-  /**
-   * The archive's position when the queue was created. Earlier records belong to a destroyed queue with the same name.
-   */
-  readonly bornSegment: number;
-  readonly bornOffset: number;
 
   paused = false;
   /** Empty for most queues. Change it with `Queues.setGates`. */
@@ -133,6 +129,14 @@ export class Queue {
   cancelled = 0;
   /** The total number of failed attempts. */
   failed = 0;
+
+  retention = noRetentionSettings;
+  /** The cohorts for each of `finishedStates`, in the order of their records. Only `Archive` changes them. */
+  readonly cohorts: Cohort[][] = finishedStates.map(() => []);
+  /** The space in the archive that the values of unfinished jobs use. */
+  unfinishedBytes = 0;
+  /** The space in the archive that finished jobs and their values use. */
+  finishedBytes = 0;
 
   // The following fields differ between nodes. They are neither in snapshots nor in the state hash.
 
@@ -172,8 +176,6 @@ export class Queue {
     namespace: number;
     nameBytes: Uint8Array<ArrayBuffer>;
     createdMs: number;
-    bornSegment: number;
-    bornOffset: number;
   }) {
     this.number = given.number;
     this.serial = given.serial;
@@ -184,8 +186,6 @@ export class Queue {
     this.ownName = this.name.slice(ownStart);
     this.ownBytes = given.nameBytes.subarray(ownStart);
     this.createdMs = given.createdMs;
-    this.bornSegment = given.bornSegment;
-    this.bornOffset = given.bornOffset;
   }
 
   /** The rates at which the queue's jobs are enqueued, started, completed and failed. */
@@ -308,16 +308,10 @@ export class Queues {
   }
 
   /** Creates a queue. `nameBytes` is its full name. */
-  create(
-    namespace: number,
-    nameBytes: Uint8Array<ArrayBuffer>,
-    createdMs: number,
-    bornSegment: number,
-    bornOffset: number,
-  ): Queue {
+  create(namespace: number, nameBytes: Uint8Array<ArrayBuffer>, createdMs: number): Queue {
     const number = this.freeNumbers.pop() ?? this.byNumber.length;
     const serial = ++this.lastSerial;
-    const queue = new Queue({ number, serial, namespace, nameBytes, createdMs, bornSegment, bornOffset });
+    const queue = new Queue({ number, serial, namespace, nameBytes, createdMs });
     this.put(queue);
     return queue;
   }

@@ -37,6 +37,7 @@ export enum Hashed {
   restored = purged,
   entry = 98,
   clockStep = 99,
+  retention = 100,
 }
 
 /**

@@ -193,12 +193,15 @@ test("while memory is short, texts that are written again and again take little 
   arena.check(owners);
 });
 
-test("deleted jobs are remembered by a bit each until their segment goes", () => {
+test("deleted jobs are remembered by a bit each until they are old or their cohort is gone", () => {
   const deleted = new DeletedJobs(1);
   for (let seq = 1_000_000; seq < 1_100_000; seq += 3) deleted.add(seq, seq < 1_050_000 ? 1 : 2);
   expect(deleted.has(1_000_000)).toBe(true);
   expect(deleted.has(1_000_001)).toBe(false);
-  deleted.dropThrough(1);
+  for (const cohort of [7, 8]) deleted.add(5, 1, cohort);
+  deleted.forgetBefore(2);
+  deleted.keepOnly(new Set([8]));
+  expect([deleted.has(5), deleted.has(5, 7), deleted.has(5, 8)]).toEqual([false, false, true]);
   expect(deleted.has(1_000_000)).toBe(false);
   expect(deleted.has(1_099_999)).toBe(true);
   expect(deleted.freeRows() + deleted.used).toBe(deleted.rows);

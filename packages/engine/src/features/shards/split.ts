@@ -18,7 +18,7 @@ import type { ArchivePlace } from "../../core/tables/archive.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { getOrCreateNamespace, indexNamespaces, namespaceNumbers, unknownNamespace } from "../../core/tenant.js";
-import { countedAs, freeJob } from "../../lifecycle/finish.js";
+import { freeJob } from "../../lifecycle/finish.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { sweepGarbage } from "../../lifecycle/queue-commands.js";
 import { setSettingsVersion, settingsVersion, sharedSettingsBytes } from "./index.js";
@@ -144,7 +144,7 @@ export function keepOwnPart(s: State, plan: SplitPlan): (record: Uint8Array, pla
   // The statistics of deleted queues no longer have a namespace, so they stay in shard 0.
   s.counters.keepOnly((serial) => isOwn(s.queueBySerial(serial)?.namespace ?? 0), s.queueBySerial);
   for (const queue of [...queues.bySerial.values()]) {
-    queue.completed = queue.dead = queue.cancelled = 0; // These are counted again with the archive.
+    archive.removeCohorts(queue, queue.cohorts.flat()); // The caller adds the finished jobs again.
     if (isOwn(queue.namespace)) continue;
     queues.destroy(queue);
     queues.recycle(queue);
@@ -165,19 +165,13 @@ export function keepOwnPart(s: State, plan: SplitPlan): (record: Uint8Array, pla
   s.hooks.restored.each(always, s);
   s.hooks.afterSplit.each(always, s, isOwn, onMove);
 
-  // The new segments get higher numbers, because a record must be younger than its queue.
-  archive.segments = [];
-  archive.next.segment++;
-  archive.next.offset = 0;
-  s.marks.dropThrough(Number.MAX_SAFE_INTEGER);
-  s.deleted.dropThrough(Number.MAX_SAFE_INTEGER);
+  archive.forgetSegments();
   const reader = new ArchivedJobReader();
   return (record, oldPlace) => {
     const job = reader.read(record);
     const queue = findQueueByFullName(s, record, job.queueStart, job.queueEnd);
     if (queue === undefined || !isFinished(job.state)) return;
-    const place = archive.append(job.seq, record, job.endedMs, queue.serial, countedAs[job.state]);
-    queue.countFinished(job.state, 1);
+    const place = archive.append(job.seq, record, job.endedMs, queue, job.state);
     for (const moved of onMove) moved(oldPlace, place);
   };
 }

@@ -147,6 +147,15 @@ export const webhooks = defineFeature({
       if (r.callbackUrlEnd > r.callbackUrlStart) s.jobs.setFlag(row, hasCallback);
     },
     jobArchived: addCallback,
+    listNeededRecords(s, needed) {
+      for (const delivery of deliveryTable.rows(s)) {
+        if (delivery.segment === 0 || delivery.dead) continue;
+        const r = delivery.read(deliveryReader);
+        const queue = s.queues.byName.get(textOf(r.buf, r.queueStart, r.queueEnd));
+        const state = (jobStateNames as readonly string[]).indexOf(textOf(r.buf, r.typeStart, r.typeEnd));
+        needed.push({ seq: delivery.jobSeq, queue, state, segment: delivery.segment, offset: delivery.offset });
+      }
+    },
     afterCommand: flushOutbox,
     restored: refreshSubscriptions,
     listSharedSettings(s, settings) {
@@ -377,7 +386,7 @@ function readDelivery(s: State, delivery: DeliveryRow) {
   const text = (field: "url" | "type" | "queue" | "actor" | "reason" | "workerId" | "lastError"): string =>
     textOf(r.buf, r[`${field}Start`], r[`${field}End`]);
   const place: { place?: ArchivePlace } = {
-    place: s.archive.segments.some(({ number }) => number === segment) ? { segment, offset } : undefined,
+    place: s.archive.segments.has(segment) ? { segment, offset } : undefined,
   };
   return {
     ...{ serial, webhook, eventId, dead, attempts, lastStatus, deadMs, ...place },

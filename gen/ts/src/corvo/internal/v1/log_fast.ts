@@ -614,10 +614,13 @@ export class PurgeCommandReader extends Reader {
   endedBeforeMs = -0;
   endedBeforeMsLo = -0;
   endedBeforeMsHi = -0;
-  segmentSpanMs = -0;
-  segmentSpanMsLo = -0;
-  segmentSpanMsHi = -0;
-  dropsDeleted = false;
+  retentionStart = 0;
+  retentionEnd = 0;
+  hasRetention = false;
+  forgetBeforeMs = -0;
+  forgetBeforeMsLo = -0;
+  forgetBeforeMsHi = -0;
+  erase = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -627,10 +630,13 @@ export class PurgeCommandReader extends Reader {
     this.endedBeforeMs = 0;
     this.endedBeforeMsLo = 0;
     this.endedBeforeMsHi = 0;
-    this.segmentSpanMs = 0;
-    this.segmentSpanMsLo = 0;
-    this.segmentSpanMsHi = 0;
-    this.dropsDeleted = false;
+    this.retentionStart = 0;
+    this.retentionEnd = 0;
+    this.hasRetention = false;
+    this.forgetBeforeMs = 0;
+    this.forgetBeforeMsLo = 0;
+    this.forgetBeforeMsHi = 0;
+    this.erase = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -667,36 +673,55 @@ export class PurgeCommandReader extends Reader {
           break;
         }
         case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.retentionEnd !== 0) this.hasUnknown = true;
+          this.retentionStart = pos;
+          this.retentionEnd = pos += n;
+          this.hasRetention = true;
+          break;
+        }
+        case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.segmentSpanMs = this.segmentSpanMsLo = short >> 2;
-            this.segmentSpanMsHi = 0;
+            this.forgetBeforeMs = this.forgetBeforeMsLo = short >> 2;
+            this.forgetBeforeMsHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.segmentSpanMs = this.hi * 4294967296 + this.lo;
-            this.segmentSpanMsLo = this.lo;
-            this.segmentSpanMsHi = this.hi;
+            this.forgetBeforeMs = this.hi * 4294967296 + this.lo;
+            this.forgetBeforeMsLo = this.lo;
+            this.forgetBeforeMsHi = this.hi;
             pos = this.pos;
           }
           break;
         }
-        case 3: {
+        case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.dropsDeleted = b !== 0;
+            this.erase = b !== 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.dropsDeleted = this.lo !== 0 || this.hi !== 0;
+            this.erase = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
@@ -712,22 +737,214 @@ export class PurgeCommandReader extends Reader {
 /** Tags of corvo.internal.v1.PurgeCommand for the put functions. */
 export const PurgeCommandTag = {
   endedBeforeMs: 8,
-  segmentSpanMs: 16,
-  dropsDeleted: 24,
+  retention: 18,
+  forgetBeforeMs: 24,
+  erase: 32,
 } as const;
 
 /** What `encodePurgeCommand` writes. What is absent or zero is not written. */
 export interface PurgeCommandInit {
   endedBeforeMs?: number | bigint;
-  segmentSpanMs?: number | bigint;
-  dropsDeleted?: boolean;
+  retention?: ServerRetentionInit;
+  forgetBeforeMs?: number | bigint;
+  erase?: boolean;
 }
 
+let retentionOfPurgeCommand = 0;
 /** Writes the fields of corvo.internal.v1.PurgeCommand, without a length before them. */
 export function encodePurgeCommand(w: Writer, init: PurgeCommandInit): void {
   if (init.endedBeforeMs !== undefined && init.endedBeforeMs != 0) putInt64OrBigInt(w, 8, init.endedBeforeMs);
-  if (init.segmentSpanMs !== undefined && init.segmentSpanMs != 0) putInt64OrBigInt(w, 16, init.segmentSpanMs);
-  if (init.dropsDeleted !== undefined && init.dropsDeleted) putBool(w, 24, init.dropsDeleted);
+  if (init.retention !== undefined) {
+    const at = beginMessage(w, 18, retentionOfPurgeCommand);
+    encodeServerRetention(w, init.retention);
+    retentionOfPurgeCommand = endMessage(w, at);
+  }
+  if (init.forgetBeforeMs !== undefined && init.forgetBeforeMs != 0) putInt64OrBigInt(w, 24, init.forgetBeforeMs);
+  if (init.erase !== undefined && init.erase) putBool(w, 32, init.erase);
+}
+
+/** Reads corvo.internal.v1.ServerRetention. */
+export class ServerRetentionReader extends Reader {
+  completedMs = -0;
+  completedMsLo = -0;
+  completedMsHi = -0;
+  deadMs = -0;
+  deadMsLo = -0;
+  deadMsHi = -0;
+  cancelledMs = -0;
+  cancelledMsLo = -0;
+  cancelledMsHi = -0;
+  maxBytes = -0;
+  maxBytesLo = -0;
+  maxBytesHi = -0;
+  shardMaxBytes = -0;
+  shardMaxBytesLo = -0;
+  shardMaxBytesHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.completedMs = 0;
+    this.completedMsLo = 0;
+    this.completedMsHi = 0;
+    this.deadMs = 0;
+    this.deadMsLo = 0;
+    this.deadMsHi = 0;
+    this.cancelledMs = 0;
+    this.cancelledMsLo = 0;
+    this.cancelledMsHi = 0;
+    this.maxBytes = 0;
+    this.maxBytesLo = 0;
+    this.maxBytesHi = 0;
+    this.shardMaxBytes = 0;
+    this.shardMaxBytesLo = 0;
+    this.shardMaxBytesHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.completedMs = this.completedMsLo = short >> 2;
+            this.completedMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.completedMs = this.hi * 4294967296 + this.lo;
+            this.completedMsLo = this.lo;
+            this.completedMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.deadMs = this.deadMsLo = short >> 2;
+            this.deadMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.deadMs = this.hi * 4294967296 + this.lo;
+            this.deadMsLo = this.lo;
+            this.deadMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cancelledMs = this.cancelledMsLo = short >> 2;
+            this.cancelledMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancelledMs = this.hi * 4294967296 + this.lo;
+            this.cancelledMsLo = this.lo;
+            this.cancelledMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.maxBytes = this.maxBytesLo = short >> 2;
+            this.maxBytesHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.maxBytes = this.hi * 4294967296 + this.lo;
+            this.maxBytesLo = this.lo;
+            this.maxBytesHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.shardMaxBytes = this.shardMaxBytesLo = short >> 2;
+            this.shardMaxBytesHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.shardMaxBytes = this.hi * 4294967296 + this.lo;
+            this.shardMaxBytesLo = this.lo;
+            this.shardMaxBytesHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.ServerRetention for the put functions. */
+export const ServerRetentionTag = {
+  completedMs: 8,
+  deadMs: 16,
+  cancelledMs: 24,
+  maxBytes: 32,
+  shardMaxBytes: 40,
+} as const;
+
+/** What `encodeServerRetention` writes. What is absent or zero is not written. */
+export interface ServerRetentionInit {
+  completedMs?: number | bigint;
+  deadMs?: number | bigint;
+  cancelledMs?: number | bigint;
+  maxBytes?: number | bigint;
+  shardMaxBytes?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.ServerRetention, without a length before them. */
+export function encodeServerRetention(w: Writer, init: ServerRetentionInit): void {
+  if (init.completedMs !== undefined && init.completedMs != 0) putInt64OrBigInt(w, 8, init.completedMs);
+  if (init.deadMs !== undefined && init.deadMs != 0) putInt64OrBigInt(w, 16, init.deadMs);
+  if (init.cancelledMs !== undefined && init.cancelledMs != 0) putInt64OrBigInt(w, 24, init.cancelledMs);
+  if (init.maxBytes !== undefined && init.maxBytes != 0) putInt64OrBigInt(w, 32, init.maxBytes);
+  if (init.shardMaxBytes !== undefined && init.shardMaxBytes != 0) putInt64OrBigInt(w, 40, init.shardMaxBytes);
 }
 
 /** Reads corvo.internal.v1.ScheduleSlotsCommand. */

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEicwoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXMSIQoPc2VnbWVudF9zcGFuX21zGAIgASgEQgiKtRgEMgJtcxIVCg1kcm9wc19kZWxldGVkGAMgASgIOgaatRgCCAEiQQoLUHVyZ2VSZXN1bHQSEQoJY29tcGxldGVkGAEgASgEEgwKBGRlYWQYAiABKAQSEQoJY2FuY2VsbGVkGAMgASgEIk8KFFNjaGVkdWxlU2xvdHNDb21tYW5kEi8KBXNsb3RzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90czoGmrUYAggBIicKDFNjaGVkdWxlU2xvdBIXCgVhdF9tcxgBIAEoBEIIirUYBDICbXMixwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zIpgBChJGaW5pc2hlZEpvYkNvbW1hbmQSDwoHcmVxdWVzdBgBIAEoDBIUCgxhcmNoaXZlZF9qb2IYAiABKAwSDwoHc2VnbWVudBgDIAEoDRIOCgZvZmZzZXQYBCABKA0SMgoGb3RoZXJzGAUgAygLMiIuY29ydm8uaW50ZXJuYWwudjEuRmluaXNoZWRKb2JGYWN0OgaatRgCCAEigwEKD0ZpbmlzaGVkSm9iRmFjdBILCgNzZXEYASABKAQSDQoFc3RhdGUYAiABKA0SHAoKY3JlYXRlZF9tcxgDIAEoBEIIirUYBDICbXMSDQoFcXVldWUYBCABKAwSDwoHc2VnbWVudBgFIAEoDRIOCgZvZmZzZXQYBiABKA06Bpq1GAIIASrVBAoMSW50ZXJuYWxWZXJiEh0KGUlOVEVSTkFMX1ZFUkJfVU5TUEVDSUZJRUQQABIcChhJTlRFUk5BTF9WRVJCX0JVTEtfU1RBUlQQKhIdChlJTlRFUk5BTF9WRVJCX1NFVF9BUElfS0VZEDMSFgoSSU5URVJOQUxfVkVSQl9USUNLEEASHAoYSU5URVJOQUxfVkVSQl9MRUFERVJTSElQEEESHAoYSU5URVJOQUxfVkVSQl9TVEFURV9IQVNIEEISFwoTSU5URVJOQUxfVkVSQl9QVVJHRRBDEiAKHElOVEVSTkFMX1ZFUkJfU0NIRURVTEVfU0xPVFMQRBIcChhJTlRFUk5BTF9WRVJCX0JVTEtfQ0hVTksQSBIjCh9JTlRFUk5BTF9WRVJCX1dFQkhPT0tfREVMSVZFUkVEEEwSFwoTSU5URVJOQUxfVkVSQl9BVURJVBBQEhsKF0lOVEVSTkFMX1ZFUkJfS0VZU19VU0VEEFESHQoZSU5URVJOQUxfVkVSQl9BVVRIX1NFQ1JFVBBSEh0KGUlOVEVSTkFMX1ZFUkJfRU5EX1NFU1NJT04QUxIcChhJTlRFUk5BTF9WRVJCX1NFVF9NRU1CRVIQVBIfChtJTlRFUk5BTF9WRVJCX1JFTU9WRV9NRU1CRVIQVRIhCh1JTlRFUk5BTF9WRVJCX1BMQUNFX05BTUVTUEFDRRBWEiEKHUlOVEVSTkFMX1ZFUkJfU0VSVkVSX1NFVFRJTkdTEFkSHgoaSU5URVJOQUxfVkVSQl9QVVRfRE9DVU1FTlQQWkI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEiowEKDFB1cmdlQ29tbWFuZBIhCg9lbmRlZF9iZWZvcmVfbXMYASABKARCCIq1GAQyAm1zEjUKCXJldGVudGlvbhgCIAEoCzIiLmNvcnZvLmludGVybmFsLnYxLlNlcnZlclJldGVudGlvbhIiChBmb3JnZXRfYmVmb3JlX21zGAMgASgEQgiKtRgEMgJtcxINCgVlcmFzZRgEIAEoCDoGmrUYAggBIqABCg9TZXJ2ZXJSZXRlbnRpb24SHgoMY29tcGxldGVkX21zGAEgASgEQgiKtRgEMgJtcxIZCgdkZWFkX21zGAIgASgEQgiKtRgEMgJtcxIeCgxjYW5jZWxsZWRfbXMYAyABKARCCIq1GAQyAm1zEhEKCW1heF9ieXRlcxgEIAEoBBIXCg9zaGFyZF9tYXhfYnl0ZXMYBSABKAQ6Bpq1GAIIASJBCgtQdXJnZVJlc3VsdBIRCgljb21wbGV0ZWQYASABKAQSDAoEZGVhZBgCIAEoBBIRCgljYW5jZWxsZWQYAyABKAQiTwoUU2NoZWR1bGVTbG90c0NvbW1hbmQSLwoFc2xvdHMYASADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3RzOgaatRgCCAEiJwoMU2NoZWR1bGVTbG90EhcKBWF0X21zGAEgASgEQgiKtRgEMgJtcyLHAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXMimAEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3Q6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKtUECgxJbnRlcm5hbFZlcmISHQoZSU5URVJOQUxfVkVSQl9VTlNQRUNJRklFRBAAEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19TVEFSVBAqEh0KGUlOVEVSTkFMX1ZFUkJfU0VUX0FQSV9LRVkQMxIWChJJTlRFUk5BTF9WRVJCX1RJQ0sQQBIcChhJTlRFUk5BTF9WRVJCX0xFQURFUlNISVAQQRIcChhJTlRFUk5BTF9WRVJCX1NUQVRFX0hBU0gQQhIXChNJTlRFUk5BTF9WRVJCX1BVUkdFEEMSIAocSU5URVJOQUxfVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19DSFVOSxBIEiMKH0lOVEVSTkFMX1ZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIXChNJTlRFUk5BTF9WRVJCX0FVRElUEFASGwoXSU5URVJOQUxfVkVSQl9LRVlTX1VTRUQQURIdChlJTlRFUk5BTF9WRVJCX0FVVEhfU0VDUkVUEFISHQoZSU5URVJOQUxfVkVSQl9FTkRfU0VTU0lPThBTEhwKGElOVEVSTkFMX1ZFUkJfU0VUX01FTUJFUhBUEh8KG0lOVEVSTkFMX1ZFUkJfUkVNT1ZFX01FTUJFUhBVEiEKHUlOVEVSTkFMX1ZFUkJfUExBQ0VfTkFNRVNQQUNFEFYSIQodSU5URVJOQUxfVkVSQl9TRVJWRVJfU0VUVElOR1MQWRIeChpJTlRFUk5BTF9WRVJCX1BVVF9ET0NVTUVOVBBaQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -282,32 +282,38 @@ export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*
   messageDesc(file_corvo_internal_v1_log, 5);
 
 /**
- * Deletes finished jobs that ended before a time, by whole archive segments.
+ * Deletes finished jobs. It deletes whole cohorts, so a job stays until the newest job of its cohort is old enough.
  *
  * @generated from message corvo.internal.v1.PurgeCommand
  */
 export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
   /**
-   * Unix milliseconds.
+   * Deletes the jobs, batches and chains that ended before this time, whatever their retention. Unix milliseconds.
    *
    * @generated from field: uint64 ended_before_ms = 1;
    */
   endedBeforeMs: bigint;
 
   /**
-   * From now on, a segment takes only the jobs that finish within one period of this length, so that newer jobs cannot keep
-   * older ones from expiring. 0 leaves the period as it is.
+   * Stores the server's settings, and deletes the jobs that are beyond them or beyond the settings of their queue.
    *
-   * @generated from field: uint64 segment_span_ms = 2;
+   * @generated from field: corvo.internal.v1.ServerRetention retention = 2;
    */
-  segmentSpanMs: bigint;
+  retention?: ServerRetention | undefined;
 
   /**
-   * Also drops the oldest segments if all their jobs have been deleted, however new they are.
+   * Deletes the batches and chains that ended before this time. Unix milliseconds.
    *
-   * @generated from field: bool drops_deleted = 3;
+   * @generated from field: uint64 forget_before_ms = 3;
    */
-  dropsDeleted: boolean;
+  forgetBeforeMs: bigint;
+
+  /**
+   * Asks every node to erase from its files everything that has been deleted so far.
+   *
+   * @generated from field: bool erase = 4;
+   */
+  erase: boolean;
 };
 
 /**
@@ -316,6 +322,55 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 6);
+
+/**
+ * The leader's retention flags.
+ *
+ * @generated from message corvo.internal.v1.ServerRetention
+ */
+export type ServerRetention = Message<"corvo.internal.v1.ServerRetention"> & {
+  /**
+   * How long completed jobs are kept by default.
+   *
+   * @generated from field: uint64 completed_ms = 1;
+   */
+  completedMs: bigint;
+
+  /**
+   * How long dead jobs are kept by default.
+   *
+   * @generated from field: uint64 dead_ms = 2;
+   */
+  deadMs: bigint;
+
+  /**
+   * How long cancelled jobs are kept by default.
+   *
+   * @generated from field: uint64 cancelled_ms = 3;
+   */
+  cancelledMs: bigint;
+
+  /**
+   * The most space that the finished jobs of all shards may use, or 0 for no limit.
+   *
+   * @generated from field: uint64 max_bytes = 4;
+   */
+  maxBytes: bigint;
+
+  /**
+   * The part of `max_bytes` that this shard may use now.
+   *
+   * @generated from field: uint64 shard_max_bytes = 5;
+   */
+  shardMaxBytes: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ServerRetention.
+ * Use `create(ServerRetentionSchema)` to create a new message.
+ */
+export const ServerRetentionSchema: GenMessage<ServerRetention> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 7);
 
 /**
  * The finished jobs that a PurgeCommand has deleted.
@@ -350,7 +405,7 @@ export type PurgeResult = Message<"corvo.internal.v1.PurgeResult"> & {
  * Use `create(PurgeResultSchema)` to create a new message.
  */
 export const PurgeResultSchema: GenMessage<PurgeResult> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -371,7 +426,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * One slot.
@@ -392,7 +447,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -455,7 +510,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -505,7 +560,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * What the archive contains about a job.
@@ -561,7 +616,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * The commands that the server creates itself. All other commands are public requests, and their verbs are declared by

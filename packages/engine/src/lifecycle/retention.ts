@@ -1,0 +1,262 @@
+// Retention deletes finished jobs that are too old or take too much space. The leader logs a `PurgeCommand` whenever a
+// dry run shows that it would change something, so an idle server logs nothing.
+//
+// The cohorts of a queue and state expire strictly in order, so the search index needs only one position to know which
+// of their jobs are gone.
+
+import { type PurgeCommand, PurgeCommandSchema, PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
+import { isRefusal, refuse, Verb } from "@corvo/protocol";
+import { dryRun } from "../core/command.js";
+import { command, internalCommand, respond } from "../core/feature.js";
+import { always, type NeededRecord } from "../core/hooks.js";
+import { existingQueue, getOrCreateQueue, recordState } from "../core/resolve.js";
+import type { State } from "../core/state.js";
+import { decode } from "../core/tables/bytes.js";
+import {
+  type Cohort,
+  findCohort,
+  finishedIndex,
+  noRetentionSettings,
+  type RetentionSettings,
+  useDefault,
+} from "../core/tables/cohorts.js";
+import { EventType } from "../core/tables/event-types.js";
+import type { Queue } from "../core/tables/queues.js";
+import { Hashed } from "../core/tables/rolling-hash.js";
+
+const { method } = StorageService;
+
+export const retentionCommands = [
+  command(method.setRetention, (s, { name, completedMs, deadMs, cancelledMs, maxBytes }) => {
+    const durations = [completedMs, deadMs, cancelledMs];
+    if ([...durations, maxBytes].every((setting) => setting === undefined))
+      return refuse("REQUIRED", "Set at least one of completed_ms, dead_ms, cancelled_ms and max_bytes.");
+    const queue = getOrCreateQueue(s, name);
+    if (isRefusal(queue)) return queue;
+    const before = queue.retention;
+    const keepMs = durations.map((ms, i) => Number(ms ?? before.keepMs[i]));
+    setRetention(s, queue, { keepMs, maxBytes: Number(maxBytes ?? before.maxBytes) });
+    return {};
+  }),
+  command(method.removeRetention, (s, { name }) => {
+    const queue = existingQueue(s, name);
+    if (isRefusal(queue)) return queue;
+    if (queue !== undefined) setRetention(s, queue, noRetentionSettings);
+    return {};
+  }),
+  internalCommand(Verb.PURGE, PurgeCommandSchema, (s, request) => {
+    const [completed, dead, cancelled] = purge(s, request).map(BigInt);
+    respond(s, PurgeResultSchema, { completed, dead, cancelled });
+  }),
+];
+
+function setRetention(s: State, queue: Queue, settings: RetentionSettings): void {
+  s.touchQueue(queue);
+  queue.retention = settings;
+  for (const number of [...settings.keepMs, settings.maxBytes])
+    s.hash.mix(Hashed.retention, queue.serial, number - useDefault);
+}
+
+/** A queue's own retention settings. A duration is undefined if the server's default applies. */
+export interface QueueRetention {
+  completedMs?: number;
+  deadMs?: number;
+  cancelledMs?: number;
+  maxBytes: number;
+}
+
+/** Returns a queue's own settings, or undefined if it has none. */
+export function retentionOf({ retention: { keepMs, maxBytes } }: Queue): QueueRetention | undefined {
+  if (maxBytes === 0 && keepMs.every((ms) => ms === useDefault)) return undefined;
+  const [completedMs, deadMs, cancelledMs] = keepMs.map((ms) => (ms === useDefault ? undefined : ms));
+  return { completedMs, deadMs, cancelledMs, maxBytes };
+}
+
+/** Reports whether an encoded `PurgeCommand` would change anything at this time. */
+export function wouldPurge(s: State, body: Uint8Array, nowMs: number): boolean {
+  // A dry run stops at the first change, and then returns undefined.
+  const outcome = dryRun(s, nowMs, () => {
+    purge(s, decode(PurgeCommandSchema, body));
+    return nothingToDo;
+  });
+  return outcome === undefined;
+}
+const nothingToDo = refuse("WRONG_STATE", "There is nothing to purge.");
+
+/** Returns the number of deleted jobs in each of `finishedStates`. */
+function purge(s: State, request: PurgeCommand): number[] {
+  const { archive } = s;
+  const deletion = new Deletion(s);
+  const endedBeforeMs = Number(request.endedBeforeMs);
+  if (endedBeforeMs > 0) deletion.removeOldest((cohort) => cohort.newestMs < endedBeforeMs);
+  if (request.retention !== undefined) {
+    const { completedMs, deadMs, cancelledMs, maxBytes, shardMaxBytes } = request.retention;
+    setDefaults(s, { keepMs: [completedMs, deadMs, cancelledMs].map(Number), maxBytes: Number(maxBytes) });
+    expire(s, deletion);
+    for (const queue of s.queues.bySerial.values())
+      if (queue.retention.maxBytes > 0) deletion.freeBytes([queue], queue.finishedBytes - queue.retention.maxBytes);
+    if (shardMaxBytes > 0)
+      deletion.freeBytes(s.queues.bySerial.values(), archive.finishedBytes - Number(shardMaxBytes));
+  }
+  forgetBefore(s, Math.max(endedBeforeMs, Number(request.forgetBeforeMs)));
+  releaseSegments(s, request.erase);
+  if (request.erase) {
+    s.change();
+    archive.erasureIndex = s.appliedIndex;
+    archive.deletedSinceMs = 0;
+  }
+  deletion.report(endedBeforeMs);
+  return deletion.counts;
+}
+
+/** Seals the open segment if that lets the nodes reclaim its garbage, and drops the segments that were pinned so far. */
+function releaseSegments(s: State, mustErase: boolean): void {
+  const { archive } = s;
+  const garbage = archive.openGarbageBytes;
+  const { offset } = archive.next;
+  const isWorthwhile = garbage === offset || garbage >= Math.max(offset / 2, archive.segmentBytesMax / 4);
+  if (garbage > 0 && (mustErase || isWorthwhile)) {
+    s.change();
+    archive.seal();
+    s.hash.mix(Hashed.purged, 0, archive.next.segment);
+  }
+  const unused = archive.unusedSegments();
+  if (unused.length === 0) return;
+  const pinned = pinnedSegments(s);
+  if (unused.every((number) => pinned.has(number))) return;
+  s.change();
+  archive.mayHaveUnused = true;
+}
+
+function setDefaults(s: State, settings: RetentionSettings): void {
+  const { keepMs, maxBytes } = s.archive.defaults;
+  if (settings.maxBytes === maxBytes && settings.keepMs.every((ms, i) => ms === keepMs[i])) return;
+  s.change();
+  s.archive.defaults = settings;
+  for (const number of [...settings.keepMs, settings.maxBytes]) s.hash.mix(Hashed.retention, 0, number);
+}
+
+/** Deletes the cohorts whose retention has passed, unless a feature still needs one of their records. */
+function expire(s: State, deletion: Deletion): void {
+  let needed: Set<Cohort | undefined> | undefined;
+  deletion.removeOldest((cohort, queue) => {
+    if (cohort.newestMs >= s.logTimeMs - s.archive.keepMs(queue, finishedIndex(cohort.state))) return false;
+    needed ??= neededCohorts(s);
+    return !needed.has(cohort);
+  });
+}
+
+function neededRecords(s: State): NeededRecord[] {
+  const needed: NeededRecord[] = [];
+  s.hooks.listNeededRecords.each(always, s, needed);
+  return needed;
+}
+
+function neededCohorts(s: State): Set<Cohort | undefined> {
+  const cohortOf = ({ queue, state, segment, offset }: NeededRecord) =>
+    queue && findCohort(queue.cohorts[finishedIndex(state)], segment, offset);
+  return new Set(neededRecords(s).map(cohortOf));
+}
+
+/** Returns the segments with garbage that a feature still has to read. They must not be dropped or compacted yet. */
+export function pinnedSegments(s: State): Set<number> {
+  const isGarbage = (r: NeededRecord) => recordState(s, r.seq, r.queue, r.state, r.segment, r.offset) <= 0;
+  return new Set(
+    neededRecords(s)
+      .filter(isGarbage)
+      .map(({ segment }) => segment),
+  );
+}
+
+/** Forgets the batches, chains and deletions that ended before this time. */
+function forgetBefore(s: State, ms: number): void {
+  if (ms === 0) return;
+  const rowsBefore = s.entities.used;
+  s.hooks.purged.each(always, s, ms);
+  if (s.entities.used < rowsBefore) s.archive.noteDeletion(s.logTimeMs);
+  s.deleted.forgetBefore(ms);
+}
+
+/** Deletes cohorts, and counts their jobs. */
+class Deletion {
+  readonly counts = [0, 0, 0];
+  private newestMs = 0;
+
+  constructor(private readonly s: State) {}
+
+  remove(queue: Queue, cohorts: readonly Cohort[]): void {
+    if (cohorts.length === 0) return;
+    const { s } = this;
+    for (const { state, jobs, newestMs } of cohorts) {
+      this.counts[finishedIndex(state)] += jobs;
+      this.newestMs = Math.max(this.newestMs, newestMs);
+    }
+    s.archive.removeCohorts(queue, cohorts);
+    s.archive.noteDeletion(s.logTimeMs);
+    s.hash.mix(Hashed.purged, queue.serial, queue.finishedBytes);
+  }
+
+  /** Deletes the oldest cohorts of each queue and state, for as long as `isExpired` agrees. */
+  removeOldest(isExpired: (cohort: Cohort, queue: Queue) => boolean): void {
+    for (const queue of this.s.queues.bySerial.values()) {
+      if (queue.finishedBytes === 0) continue;
+      const expired: Cohort[] = [];
+      for (const cohorts of queue.cohorts)
+        for (let i = 0; i < cohorts.length && isExpired(cohorts[i], queue); i++) expired.push(cohorts[i]);
+      this.remove(queue, expired);
+    }
+  }
+
+  /** Deletes the oldest cohorts of these queues, until they have at least `bytes` less. */
+  freeBytes(queues: Iterable<Queue>, bytes: number): void {
+    if (bytes <= 0) return;
+    this.s.change();
+    const all: { queue: Queue; cohort: Cohort; turnMs: number }[] = [];
+    for (const queue of queues)
+      for (const cohorts of queue.cohorts) {
+        let turnMs = 0; // Moved jobs can make a cohort older than the one before it, which must still go first.
+        for (const cohort of cohorts) all.push({ queue, cohort, turnMs: (turnMs = Math.max(turnMs, cohort.newestMs)) });
+      }
+    all.sort((a, b) => a.turnMs - b.turnMs || a.cohort.id - b.cohort.id);
+    const chosen = new Map<Queue, Cohort[]>();
+    for (let i = 0, left = bytes; left > 0; left -= all[i++].cohort.bytes) {
+      const { queue, cohort } = all[i];
+      if (chosen.get(queue)?.push(cohort) === undefined) chosen.set(queue, [cohort]);
+    }
+    for (const [queue, cohorts] of chosen) this.remove(queue, cohorts);
+  }
+
+  /** Writes one event for all jobs, because there can be millions. */
+  report(endedBeforeMs: number): void {
+    const [completed, dead, cancelled] = this.counts;
+    const jobs = completed + dead + cancelled;
+    if (jobs === 0) return;
+    this.s.emitQueueEvent(EventType.purged, undefined);
+    const beforeMs = Math.max(endedBeforeMs, this.newestMs + 1);
+    this.s.setEventData({ jobs, completed, dead, cancelled, ended_before_ms: beforeMs });
+  }
+}
+
+/** Deletes the finished jobs that have a record or a value in a segment that a restored backup does not contain. */
+export function removeJobsOfSegments(s: State, isMissing: (segment: number) => boolean): void {
+  const deletion = new Deletion(s);
+  const isIncomplete = ({ segment, valueBytes }: Cohort) => [segment, ...(valueBytes?.keys() ?? [])].some(isMissing);
+  for (const queue of s.queues.bySerial.values()) deletion.remove(queue, queue.cohorts.flat().filter(isIncomplete));
+  if (s.archive.openGarbageBytes === s.archive.next.offset) s.archive.seal();
+  deletion.report(0);
+  cleanUpArchive(s);
+}
+
+/**
+ * Drops unused segments, and removes the marks and tombstones of cohorts that are gone. Call it at the end of each
+ * entry. Finding those rows means reading both tables, so it waits until that is worth the time.
+ */
+export function cleanUpArchive(s: State): void {
+  const { archive, marks, deleted } = s;
+  if (archive.mayHaveUnused) archive.dropUnused(pinnedSegments(s));
+  if (archive.staleMarks === 0 || archive.staleMarks * 4 < marks.used + deleted.used) return;
+  archive.staleMarks = 0;
+  marks.keepOnly(archive.markedCohorts);
+  deleted.keepOnly(archive.markedCohorts);
+}
