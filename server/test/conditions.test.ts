@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { serve, serveInRealTime, temporaryDirectory } from "./harness.js";
+import { inMemory } from "./in-memory.js";
 
 it("a full apply queue is logged in the words of Corvo 0.3", async () => {
   const server = await serve({ "read-view": "false", "raft-max-pending": "16" });
@@ -38,8 +39,7 @@ it("a first start and a restart log no warning, and no line once for each shard"
 
 it("logs when the memory is full, and when there is room again", async () => {
   const server = await serve({ "read-view": "false", "max-memory": "64MiB" });
-  const payload = "x".repeat(250_000);
-  while ((await server.rest.post("enqueue", { queue: "big", payload })).status === 201);
+  while ((await server.rest.post("enqueue", { queue: "big", ...inMemory(250_000) })).status === 201);
   await server.advance(1000);
   expect(problems(server.lines)).toEqual([expect.stringMatching(/^warn memory full.* limit_mib=64 .*--max-memory/)]);
   await server.rest.post("queues/big/clear");

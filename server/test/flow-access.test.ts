@@ -1,6 +1,7 @@
 // What other namespaces, keys with a queue scope and narrow roles can do with limits, groups and sequences.
 import { describe, expect, it } from "vitest";
 import { AuthServer, admin } from "./auth-server.js";
+import { inMemory } from "./in-memory.js";
 import type { Rest } from "./rest.js";
 import { withoutSearch } from "./small-files.js";
 import { layouts } from "./tenant-layouts.js";
@@ -90,7 +91,7 @@ describe("when a namespace has used its share of the memory", () => {
     const limit = { queues: ["q"], concurrency: 1 };
     await acme.call("PUT", "limits/api", limit);
     const flow = { group: "busy", limits: [{ name: "api", key: "busy" }] };
-    const job = { queue: "q", payload: "x".repeat(200_000), flow };
+    const job = { queue: "q", ...inMemory(200_000), flow };
     for (let added = 0; (await acme.post("enqueue", job)).status === 201; added++) expect(added).toBeLessThan(100);
 
     const settings = async (key: string) => [

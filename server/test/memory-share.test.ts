@@ -1,8 +1,9 @@
 import { beforeAll, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
+import { inMemory } from "./in-memory.js";
 
 const { call, newKey } = new AuthServer({ "max-memory": "16MiB", "read-view": "false" });
-const job = { queue: "work", payload: "x".repeat(50_000) };
+const job = { queue: "work", ...inMemory(50_000) };
 let acme: string;
 let beta: string;
 

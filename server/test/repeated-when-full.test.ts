@@ -1,14 +1,13 @@
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
-
-const payload = "x".repeat(200_000);
+import { inMemory } from "./in-memory.js";
 
 const start = () => serve({ "max-memory": "12MiB", "read-view": "false" });
 
 /** Adds jobs until the memory is full. Returns a function that frees it again. */
 async function fill({ rest }: TestServer): Promise<() => Promise<unknown>> {
-  while ((await rest.post("enqueue", { queue: "filler", payload })).status === 201);
+  while ((await rest.post("enqueue", { queue: "filler", ...inMemory(200_000) })).status === 201);
   return () => rest.post("queues/filler/clear");
 }
 

@@ -7,6 +7,7 @@ import { type CodeqServer, serveCodeq, testTokens, withSearch } from "./codeq-se
 import { transportTo } from "./codeq-stream.js";
 import { Reader } from "./event-reader.js";
 import { serve } from "./harness.js";
+import { inMemory } from "./in-memory.js";
 import { Stream } from "./lifecycle-stream.js";
 import { Receiver } from "./receiver.js";
 import { refusal } from "./refusal.js";
@@ -423,7 +424,7 @@ test("all shards share the memory limit", async () => {
   const [limit, jobBytes] = [48 * 2 ** 20, 250_000];
   const own = await serve({ ...fourShards, ...withoutSearch, "max-memory": "48MiB" });
   onTestFinished(() => own.stop());
-  const job = { queue: "large", payload: "x".repeat(jobBytes) };
+  const job = { queue: "large", ...inMemory(jobBytes) };
   /** Adds jobs until one is rejected, and returns the bytes of those that were accepted. */
   const fill = async (namespace: string): Promise<number> => {
     for (let bytes = 0; bytes < limit; bytes += jobBytes) {

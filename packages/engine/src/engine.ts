@@ -204,7 +204,7 @@ export class Engine extends Reads {
     const scope =
       one.queueScopeEnd === one.queueScopeStart ? "" : textOf(one.buf, one.queueScopeStart, one.queueScopeEnd);
     s.tenant = tenantOfCaller(one.flags, namespace, scope);
-    s.needsResponse = sink !== undefined;
+    s.needsResponse = s.hasCaller = sink !== undefined;
     const answer = this.answerOf(one);
     s.endedNow = undefined;
     // A caller may send the next command as soon as it has its response.

@@ -1,4 +1,4 @@
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeDeleteBudgetRequest, encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
@@ -9,7 +9,11 @@ import {
   encodeEnqueueRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { AckBatchRequestSchema, FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  AckBatchRequestSchema,
+  FetchBatchResponseSchema,
+  HeartbeatRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, nodeRequestIdPrefix, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { skippedJobsMax, writtenBytesMax } from "../src/core/limits.js";
@@ -78,11 +82,15 @@ test("a bulk command returns the large jobs that are too many for it", () => {
   expect(countIn(bench, ids, JobState.active)).toBe(5);
 });
 
-/** Agent jobs that are pending again, with this checkpoint, and a budget that is spent. */
-function overBudget(count: number, checkpointJson: string): { bench: Bench; ids: string[] } {
+/** Agent jobs that are pending again, with this progress, and a budget that is spent. */
+function overBudget(count: number, progressJson: string): { bench: Bench; ids: string[] } {
   const bench = new Bench();
   const ids = active(bench, count, { queue: "q", agent: { maxIterations: 9 } });
-  const items = ids.map((jobId) => ({ jobId, checkpointJson, agentStatus: "continue" }));
+  for (const jobId of ids) {
+    const heartbeat = create(HeartbeatRequestSchema, { jobs: { [jobId]: { progressJson } } });
+    bench.apply({ verb: Verb.HEARTBEAT, body: toBinary(HeartbeatRequestSchema, heartbeat) });
+  }
+  const items = ids.map((jobId) => ({ jobId, agentStatus: "continue" }));
   let rest: CommandGiven | undefined = command(Verb.ACK_BATCH, encodeAckBatchRequest, { items });
   while (rest !== undefined) rest = bench.apply(rest).rest;
   bench.apply(budget(0));
@@ -92,8 +100,8 @@ function overBudget(count: number, checkpointJson: string): { bench: Bench; ids:
 test.each([
   ["large jobs", large, fitting],
   ["small jobs", "{}", skippedJobsMax],
-])("a budget holds and releases %s in steps", (_name, checkpointJson, step) => {
-  const { bench, ids } = overBudget(step + 5, checkpointJson);
+])("a budget holds and releases %s in steps", (_name, progressJson, step) => {
+  const { bench, ids } = overBudget(step + 5, progressJson);
   bench.apply(fetchAll("q"));
   expect(countIn(bench, ids, JobState.held)).toBe(step);
   bench.apply(fetchAll("q"));

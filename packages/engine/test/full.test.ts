@@ -15,11 +15,11 @@ function bytes(write: () => void): Uint8Array {
 
 test("the texts of live jobs fill their place: that is told with room to spare, and what is there can be worked off", async () => {
   const bench = new Bench({ textSegmentsMax: 16 });
-  const payload = JSON.stringify("x".repeat(250_000));
+  const tagsJson = JSON.stringify({ filler: "x".repeat(250_000) }); // A large payload would not stay in memory.
   const add = (): string => {
     const { bytes: answer } = bench.apply({
       verb: Verb.ENQUEUE,
-      body: bytes(() => encodeEnqueueRequest(w, { queue: "q", payloadJson: payload })),
+      body: bytes(() => encodeEnqueueRequest(w, { queue: "q", tagsJson })),
     });
     return fromBinary(EnqueueResponseSchema, answer!).jobId;
   };

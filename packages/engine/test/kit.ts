@@ -1,22 +1,32 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, EntryWriter, mayNeedArchive, parseJobId, type Refusal, type Verb } from "@corvo/protocol";
-import { type ArchivePlace, Engine, type EngineOptions } from "../src/index.js";
+import { commandFlags, EntryWriter, mayNeedArchive, parseJobId, type Refusal, Verb } from "@corvo/protocol";
+import { keyOfValue } from "../src/core/tables/value-reference.js";
+import { type ArchivePlace, Engine, type EngineOptions, ValueUnreadable } from "../src/index.js";
 
-/** An archive in memory: the latest record by sequence, like a real store. */
+/** An archive in memory. Like a real store, it finds the latest record of a job, and checks who owns a value. */
 export class MemoryArchive {
   readonly records = new Map<number, { place: ArchivePlace; bytes: Uint8Array }>();
   readonly placed = new Map<string, Uint8Array>();
+  readonly values = new Map<string, { segment: number; seq: number; bytes: Uint8Array }>();
   bytes = 0;
-  append(place: ArchivePlace, seq: number, bytes: Uint8Array): void {
-    const copy = bytes.slice();
-    this.records.set(seq, { place: { ...place }, bytes: copy });
+  append(place: ArchivePlace, seq: number, bytes: Uint8Array, isValue = false): void {
+    const copy = new Uint8Array(bytes);
+    if (isValue) this.values.set(keyOfValue(place), { segment: place.segment, seq, bytes: copy });
+    else this.records.set(seq, { place: { ...place }, bytes: copy });
     this.placed.set(`${place.segment}:${place.offset}`, copy);
     this.bytes += bytes.length;
   }
   drop(segments: readonly number[]): void {
     for (const [seq, record] of this.records) if (segments.includes(record.place.segment)) this.records.delete(seq);
+    for (const [key, { segment }] of this.values) if (segments.includes(segment)) this.values.delete(key);
+  }
+  readValue(place: ArchivePlace, seq: number, length: number): Uint8Array | undefined {
+    const value = this.values.get(keyOfValue(place));
+    if (value !== undefined && (value.seq !== seq || value.bytes.length !== length))
+      throw new Error(`the value at ${keyOfValue(place)} is not one of job ${seq} with ${length} bytes`);
+    return value?.bytes;
   }
 }
 
@@ -62,6 +72,7 @@ export class Bench {
       eventsKept: 1000,
       ...more,
       archive: this.archive,
+      values: this.archive,
     };
     this.engine = new Engine(this.options);
     this.nowMs = nowMs;
@@ -114,7 +125,18 @@ export class Bench {
     const others = this.engine.dependencies(given.verb, body, given.flags);
     if (others !== undefined) return this.wrapDependent(given, others);
     const seq = mayNeedArchive(given.verb) ? this.engine.needsArchive(body) : undefined;
-    return seq === undefined ? given : this.wrap(given, seq);
+    return seq === undefined && this.valuesFor(given).length === 0 ? given : this.wrap(given, seq ?? 0);
+  }
+
+  private valuesFor(
+    { verb, body = new Uint8Array(0), namespace, queueScope }: CommandGiven,
+    found?: { place: ArchivePlace; bytes: Uint8Array },
+  ) {
+    if (verb !== Verb.REPLAY) return [];
+    const reads = namespace === undefined ? this.engine : this.engine.reads({ flags: 0, namespace, queueScope });
+    const values = reads.valuesToReplay(body, found);
+    if (values instanceof ValueUnreadable) throw values;
+    return values;
   }
 
   /** Prepares a request on a finished job like the leader. */
@@ -129,6 +151,7 @@ export class Bench {
       segment: found?.place.segment,
       offset: found?.place.offset,
       others,
+      values: this.valuesFor(given, found),
     });
     return { ...given, flags: (given.flags ?? 0) | commandFlags.finishedJob, body: w.copy() };
   }

@@ -22,7 +22,8 @@ import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { type Answer, Bench } from "./kit.js";
 
-const payloadJson = JSON.stringify("x".repeat(10_000));
+/** Tags stay in memory, unlike a payload of this size. */
+const tagsJson = JSON.stringify({ filler: "x".repeat(10_000) });
 
 function send(bench: Bench, namespace: string | undefined, verb: Verb, write: (w: Writer) => void): Answer {
   const w = new Writer();
@@ -30,9 +31,7 @@ function send(bench: Bench, namespace: string | undefined, verb: Verb, write: (w
   return bench.apply({ verb, namespace, body: w.copy() });
 }
 const enqueue = (bench: Bench, namespace: string | undefined, queue = "mail"): string => {
-  const { bytes, refusal } = send(bench, namespace, Verb.ENQUEUE, (w) =>
-    encodeEnqueueRequest(w, { queue, payloadJson }),
-  );
+  const { bytes, refusal } = send(bench, namespace, Verb.ENQUEUE, (w) => encodeEnqueueRequest(w, { queue, tagsJson }));
   return bytes ? fromBinary(EnqueueResponseSchema, bytes).jobId : refusal!.reason;
 };
 
@@ -73,10 +72,10 @@ test("no other way of adding jobs goes around the share", () => {
   const done = enqueue(bench, "acme");
   send(bench, "acme", Verb.FETCH, (w) => encodeFetchRequest(w, { queues: ["mail"] }));
   send(bench, "acme", Verb.ACK, (w) => encodeAckRequest(w, { jobId: done }));
-  const slot = { name: "often", cron: "@every 1s", job: { queue: "mail", payloadJson } };
+  const slot = { name: "often", cron: "@every 1s", job: { queue: "mail", tagsJson } };
   send(bench, "acme", Verb.PUT_SCHEDULE, (w) => encodePutScheduleRequest(w, slot));
   bench.freeMemoryBytes = 100;
-  const one = { queue: "mail", payloadJson };
+  const one = { queue: "mail", tagsJson };
   const refusals = [
     send(bench, "acme", Verb.ENQUEUE_BATCH, (w) => encodeEnqueueBatchRequest(w, { jobs: [one] })),
     send(bench, "acme", Verb.RUN_SCHEDULE, (w) => encodeRunScheduleRequest(w, { name: "often" })),
@@ -121,17 +120,18 @@ test("live jobs of a namespace with too much memory get no longer texts, keep wh
     return refusal ? `${refusal.reason} ${refusal.field?.split(".").pop()}` : "ok";
   };
   const [one, two] = [take("mail"), take("mail")];
-  expect(beat(one, 5000)).toBe("ok");
+  expect(beat(one, 900)).toBe("ok");
   const memoryOf = (): number => bench.engine.memoryOf("acme");
   bench.freeMemoryBytes = memoryOf() / 2 + 1000; // no new jobs, but data for those that run
-  expect([enqueue(bench, "acme"), beat(two, 1000)]).toEqual(["MEMORY_FULL", "ok"]);
+  expect([enqueue(bench, "acme"), beat(two, 500)]).toEqual(["MEMORY_FULL", "ok"]);
   bench.freeMemoryBytes = 1000;
-  expect([beat(one, 5000), beat(one, 5001), beat(two, 1001), beat(two, 10)]).toEqual([
+  expect([beat(one, 900), beat(one, 901), beat(two, 501), beat(two, 10)]).toEqual([
     "ok",
     "MEMORY_FULL checkpoint_json",
     "MEMORY_FULL checkpoint_json",
     "ok",
   ]);
+  expect(beat(two, 5000)).toBe("ok"); // A checkpoint of this size takes no memory.
   const before = memoryOf();
   const error = "e".repeat(50_000);
   send(bench, "acme", Verb.FAIL, (w) => encodeFailRequest(w, { jobId: one, error, backtrace: error }));
@@ -152,11 +152,11 @@ test("an agent job that goes on keeps only its last iteration while its namespac
     const ack = { jobId, agentStatus: "continue", checkpointJson };
     return send(bench, "acme", Verb.ACK, (w) => encodeAckRequest(w, ack)).refusal?.reason;
   };
-  for (let i = 0; i < 5; i++) expect(goOn(5000)).toBeUndefined();
+  for (let i = 0; i < 5; i++) expect(goOn(900)).toBeUndefined();
   const before = bench.engine.memoryOf("acme");
   bench.freeMemoryBytes = 1000;
-  expect([goOn(6000), goOn(5000)]).toEqual(["MEMORY_FULL", undefined]);
-  expect(bench.engine.memoryOf("acme")).toBeLessThan(before - 20_000);
+  expect([goOn(1000), goOn(900)]).toEqual(["MEMORY_FULL", undefined]);
+  expect(bench.engine.memoryOf("acme")).toBeLessThan(before - 4 * 900);
   bench.engine.checkInvariants();
 });
 

@@ -92,7 +92,7 @@ test("the children of a step take the memory that its checkpoint needs", () => {
   send(bench, Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w", leaseDuration: 60 });
   bench.freeMemoryBytes = 50_000;
   const text = (length: number) => JSON.stringify("x".repeat(length));
-  const jobs = Array(20).fill({ queue: "q", payloadJson: text(10_000) });
+  const jobs = Array(20).fill({ queue: "q", tagsJson: text(10_000) });
   const request = { jobId, agentStatus: "continue", checkpointJson: text(1000), jobs };
   const { bytes } = send(bench, Verb.STEP, StepRequestSchema, request);
   expect(fromBinary(StepResponseSchema, bytes!).state).toBe("pending");

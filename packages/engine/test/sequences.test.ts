@@ -53,9 +53,9 @@ test("a list rewrites a job only once, however many of its items are merged into
   add(bench, job(COLLECT, { payloadJson: `[${large}]` }));
   const put = vi.spyOn(Arena.prototype, "put");
   onTestFinished(() => put.mockRestore());
-  add(bench, ...Array(999).fill(job(COLLECT, { payloadJson: "[1]" })));
+  add(bench, ...Array(998).fill(job(COLLECT, { payloadJson: "[1]" })));
   expect(put.mock.calls.filter(([, , , start, end]) => end - start > large.length)).toHaveLength(1);
-  expect(payloads(bench)).toEqual([`[${large}${",1".repeat(999)}]`]);
+  expect(payloads(bench)).toEqual([`[${large}${",1".repeat(998)}]`]);
 });
 
 test("a debounce keeps its delay and its maximum when the clock is set", () => {

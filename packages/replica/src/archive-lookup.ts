@@ -2,7 +2,11 @@
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import {
+  type AttachedValueInit,
+  encodeFinishedJobCommand,
+  type FinishedJobFactInit,
+} from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, decodeUtf8 } from "@corvo/protocol";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import type { Command } from "./commands.js";
@@ -51,9 +55,10 @@ export function finishedCommand(
   command: Command,
   found: FinishedJob | undefined,
   others: readonly FinishedFact[] = [],
+  values: readonly AttachedValueInit[] = [],
 ): Command {
   const w = new Writer((found?.bytes.length ?? 0) + command.body.length + 64);
   const { segment, offset } = found?.place ?? {};
-  encodeFinishedJobCommand(w, { request: command.body, archivedJob: found?.bytes, segment, offset, others });
+  encodeFinishedJobCommand(w, { request: command.body, archivedJob: found?.bytes, segment, offset, others, values });
   return { ...command, flags: command.flags | commandFlags.finishedJob, body: w.copy() };
 }

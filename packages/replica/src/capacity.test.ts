@@ -1,6 +1,6 @@
 import type { Engine } from "@corvo/engine";
 import { refuse } from "@corvo/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Capacity } from "./capacity.js";
 
 const plenty = 1_000_000;
@@ -30,4 +30,27 @@ test("the memory of other shards counts against the same limit", () => {
       () => elsewhere,
     ).lowMemoryBytes;
   expect([0, 1200, 1600].map(lowMemoryBytes)).toEqual([undefined, 300, -100]);
+});
+
+test("a namespace that uses more of the disk than is free cannot add jobs, while the others can", () => {
+  const namespacesAboveDiskShare = vi.fn((freeBytes: number) => new Map(freeBytes < 5e6 ? [["acme", 5e6]] : []));
+  const engine = { appliedIndex: 1, stateBytes: 1, freeTextBytes: plenty, namespacesAboveDiskShare };
+  let free = { bytes: 4e6 };
+  const capacity = new Capacity(
+    engine as unknown as Engine,
+    2000,
+    () => false,
+    undefined,
+    () => free,
+  );
+  expect(["acme", "beta", "", undefined].map((name) => capacity.refusal(name)?.reason)).toEqual([
+    "DISK_FULL",
+    undefined,
+    undefined,
+    undefined,
+  ]);
+  expect(capacity.refusal("acme")?.message).toContain("Namespace acme has 5 MiB of jobs on the disk");
+  expect(namespacesAboveDiskShare).toHaveBeenCalledTimes(1);
+  free = { bytes: 6e6 };
+  expect(capacity.refusal("acme")).toBeUndefined();
 });

@@ -21,16 +21,23 @@ export function logFullRefusal({ verb, body }: Command, roomBytes = Number.POSIT
   return refuse("DISK_FULL", message, { retryAfterMs: 1000 });
 }
 
+/** One measurement of the bytes that the node can still write to its disk. Each measurement is a new object. */
+export interface FreeDisk {
+  readonly bytes: number;
+}
+
 /** Decides whether disk and memory have room for new jobs. */
 export class Capacity {
   private measuredIndex = -1;
   private measuredBytes = 0;
+  private diskShares: { free: FreeDisk; exceeded: Map<string, number> } | undefined;
 
   constructor(
     private readonly engine: Engine,
     private readonly memoryBytesMax: number,
     private readonly diskPressure: () => boolean,
     private readonly otherShardsMemory: () => number = () => 0,
+    private readonly freeDisk: () => FreeDisk | undefined = () => undefined,
   ) {}
 
   /**
@@ -47,7 +54,26 @@ export class Capacity {
         },
       );
     const { lowMemoryBytes } = this;
-    return lowMemoryBytes === undefined ? undefined : this.engine.memoryRefusal(namespace, lowMemoryBytes);
+    const noMemory = lowMemoryBytes === undefined ? undefined : this.engine.memoryRefusal(namespace, lowMemoryBytes);
+    return noMemory ?? (namespace === undefined ? undefined : this.diskShareRefusal(namespace || "default"));
+  }
+
+  /**
+   * A namespace may add jobs until it uses more of the disk than is still free, so some is always left for the others.
+   * Adding up a namespace reads all queues, so it happens once for each measurement.
+   */
+  private diskShareRefusal(namespace: string): Refusal | undefined {
+    const free = this.freeDisk();
+    if (free === undefined) return undefined;
+    if (this.diskShares?.free !== free)
+      this.diskShares = { free, exceeded: this.engine.namespacesAboveDiskShare(free.bytes) };
+    const bytes = this.diskShares.exceeded.get(namespace);
+    if (bytes === undefined) return undefined;
+    return refuse(
+      "DISK_FULL",
+      `Namespace ${namespace} has ${Math.ceil(bytes / 1_048_576)} MiB of jobs on the disk, which uses up its share. New jobs are rejected until it has less. Let its jobs finish and expire, delete some of them, or enlarge the disk.`,
+      { retryAfterMs: 1000 },
+    );
   }
 
   /**

@@ -2,7 +2,6 @@
 
 import type { Clock } from "@corvo/protocol";
 import { type Command, notLeader, type Reply } from "./commands.js";
-import type { InFlight } from "./in-flight.js";
 import type { Leadership } from "./leadership.js";
 import { waitUntil } from "./wait-until.js";
 
@@ -21,7 +20,8 @@ export class HandOver {
 
   constructor(
     private readonly clock: Clock,
-    private readonly inFlight: InFlight,
+    /** Reports whether every command that is not held has been applied. */
+    private readonly isDrained: () => boolean,
     private readonly leadership: Leadership,
     private readonly add: (command: Command, reply: Reply | undefined) => void,
   ) {}
@@ -46,9 +46,9 @@ export class HandOver {
    * the held commands. `transferMs` is the time after which Raft gives up a transfer and accepts proposals again.
    */
   async run(transfer: () => void, transferMs: number): Promise<boolean> {
-    const { clock, inFlight, leadership } = this;
+    const { clock, leadership } = this;
     this.held = [];
-    await waitUntil(clock, () => inFlight.length === 0 || !leadership.leads, commitMs);
+    await waitUntil(clock, () => this.isDrained() || !leadership.leads, commitMs);
     if (leadership.leads) transfer();
     await waitUntil(clock, () => !leadership.leads, transferMs);
     for (const { command, reply } of this.takeHeld()) this.add(command, reply);

@@ -10,6 +10,7 @@ export {
   restoreBackup,
   writeBackup,
 } from "./backup.js";
+export type { FreeDisk } from "./capacity.js";
 export { Acknowledgements } from "./cluster/acknowledged.js";
 export { Agreement } from "./cluster/agreement.js";
 export { ClusterClock } from "./cluster/cluster-clock.js";

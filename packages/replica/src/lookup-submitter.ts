@@ -1,10 +1,11 @@
 // Prepares commands that need data from the archive before they go into the log.
 
-import type { Engine } from "@corvo/engine";
-import { commandFlags, mayNeedArchive, type Refusal } from "@corvo/protocol";
+import { type Engine, ValueUnreadable } from "@corvo/engine";
+import { commandFlags, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
 import { ArchiveDamaged, Semaphore } from "@corvo/storage";
-import { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
+import { type FinishedJob, type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
 import { accessLost, type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
+import { unreadableRefusal } from "./unreadable-values.js";
 
 /** How often a job may change during its lookup before the caller gets an error. */
 const triesMax = 5;
@@ -86,7 +87,9 @@ export class LookupSubmitter {
     const others = this.dependencies(command);
     if (others !== undefined) return this.lookups.run(() => this.withFacts(command, others), command.namespace);
     const seq = this.finishedJob(command);
-    return seq === undefined ? command : this.lookups.run(() => this.withRecord(command, seq), command.namespace);
+    return seq === undefined
+      ? this.withValues(command)
+      : this.lookups.run(() => this.withRecord(command, seq), command.namespace);
   }
 
   /** Adds a command after looking up either its dependencies (`others`) or its finished job (`seq`). */
@@ -101,6 +104,8 @@ export class LookupSubmitter {
     if (others?.length === 0) this.host.add(asDependent(command), retrying);
     else if (others !== undefined) this.addAfterLookup(command, () => this.withFacts(command, others), reply, retrying);
     else if (seq !== undefined) this.addAfterLookup(command, () => this.withRecord(command, seq), reply, retrying);
+    else if (command.verb === Verb.REPLAY)
+      this.addAfterLookup(command, async () => this.withValues(command), reply, retrying);
     else this.host.add(command, retrying);
   }
 
@@ -123,10 +128,11 @@ export class LookupSubmitter {
   }
 
   /**
-   * Handles a failed archive read. Returns an error if another node can serve the command, and otherwise stops this
-   * node.
+   * Handles a failed archive read. Returns an error if only a value was unreadable or if another node can serve the
+   * command, and otherwise stops this node.
    */
   private failed(cause: unknown): Refusal | undefined {
+    if (cause instanceof ValueUnreadable) return unreadableRefusal(cause, this.host.hasOthers());
     if (this.host.hasOthers() && cause instanceof ArchiveDamaged) return unreadableJob();
     this.host.fail(cause);
     return undefined;
@@ -153,7 +159,20 @@ export class LookupSubmitter {
       found && this.engine.runsAgain(command.verb)
         ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes), command.mayContinue)
         : [];
-    return finishedCommand(command, found, others);
+    return finishedCommand(command, found, others, this.valuesFor(command, found));
+  }
+
+  /** Adds the values that a command copies from an unfinished job, if there are any. */
+  private withValues(command: Command): Command {
+    const values = this.valuesFor(command, undefined);
+    return values.length === 0 ? command : finishedCommand(command, undefined, [], values);
+  }
+
+  private valuesFor(command: Command, found: FinishedJob | undefined) {
+    if (command.verb !== Verb.REPLAY) return [];
+    const values = this.engine.reads(command).valuesToReplay(command.body, found);
+    if (values instanceof ValueUnreadable) throw values;
+    return values;
   }
 
   /** Adds what the archive contains about jobs on which others in the request depend. */

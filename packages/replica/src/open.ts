@@ -1,7 +1,7 @@
 // Starts a replica: restores its snapshot, replays its log, and connects the engine to Raft and the snapshotter.
 
 import { Engine, type EngineOptions } from "@corvo/engine";
-import { failpoint, type Random } from "@corvo/protocol";
+import { failpoint, type Random, type Refusal } from "@corvo/protocol";
 import { coreTiming, type Network, RaftNode, type SnapshotWanted, type Timing } from "@corvo/raft";
 import {
   type ArchiveExport,
@@ -18,6 +18,7 @@ import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
 import { Snapshotter } from "./snapshotter.js";
 import { type OfferedSnapshot, offerSnapshot, type SnapshotTransfer, takeSnapshot } from "./transfer.js";
+import { unreadableRefusal } from "./unreadable-values.js";
 
 export interface OpenReplicaOptions extends ReplicaOptions {
   log: LogStore;
@@ -60,6 +61,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   onNoRoomForSnapshot?: (cause: unknown) => void;
   /** See `SnapshotterOptions.hasRoom`. */
   hasRoomForSnapshot?: (bytes: number, total: number) => Promise<boolean>;
+  /** Creates the exception that a query throws when it needs a value that cannot be read. */
+  toError?: (refusal: Refusal) => Error;
   /** Receives the Raft library's log output. */
   onRaftLog?: (level: number, text: string) => void;
 }
@@ -95,11 +98,11 @@ export interface OpenedReplica {
 export async function openReplica(options: OpenReplicaOptions): Promise<OpenedReplica> {
   const { log, archive, snapshots, clock, onFatal } = options;
   failpoint("start-after-open");
-  const { engine, restoredFrom } = await restore(options);
+  const { engine, restoredFrom } = await restore(options, () => replica.hasOthers);
   await archive.rewindTo(engine.archiveEnd);
   failpoint("start-after-restore");
   let stopped = false;
-  const replica = new Replica(engine, archive, {
+  const replica: Replica = new Replica(engine, archive, {
     ...options,
     onFatal: (cause) => {
       if (!stopped) onFatal(cause);
@@ -173,6 +176,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
 
 async function restore(
   options: OpenReplicaOptions,
+  hasOthers: () => boolean,
 ): Promise<{ engine: Engine; restoredFrom: StoredSnapshot | undefined }> {
   const engineOptions: EngineOptions = {
     archive: {
@@ -184,6 +188,10 @@ async function restore(
           (cause) => options.onFatal(cause),
         );
       },
+    },
+    values: {
+      readValue: (place, seq, length) => options.archive.readValue(place, seq, length),
+      errorFor: (problem) => options.toError?.(unreadableRefusal(problem, hasOthers())) ?? problem,
     },
     archiveRecordOverheadBytes,
     archiveSegmentBytesMax: options.archiveSegmentBytesMax ?? archiveSegmentBytesMax,

@@ -1,6 +1,8 @@
 // The settings and counters of a `Replica`.
 
+import type { ValueUnreadable } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
+import type { FreeDisk } from "./capacity.js";
 import type { Calendar } from "./cron-scheduler.js";
 import type { Levels } from "./level.js";
 import type { LogClock } from "./log-clock.js";
@@ -16,7 +18,7 @@ export interface ReplicaOptions {
    * entries smaller.
    */
   entriesInFlightMax: number;
-  /** The most memory for the tables and documents of live jobs. Above it, new jobs are rejected as MEMORY_FULL. */
+  /** The most memory for live jobs, whose values are on disk and do not count. Above it, new jobs get MEMORY_FULL. */
   memoryBytesMax: number;
   /**
    * The number of entries between two commands that record the state hash, which the next startup compares. In a
@@ -32,6 +34,8 @@ export interface ReplicaOptions {
    * continue.
    */
   diskPressure: () => boolean;
+  /** Returns the latest measurement of the free disk space. Without it, namespaces have no share of the disk. */
+  freeDisk?: () => FreeDisk | undefined;
   /** Returns how many bytes callers' commands may still add to the log. By default there is no limit. */
   logRoomBytes?: () => number;
   /** Computes the run times of cron expressions. Without it, schedules with a cron expression do not run. */
@@ -40,6 +44,11 @@ export interface ReplicaOptions {
   pauseMsMin?: number;
   /** The default is `programLevels`. */
   levels?: Levels;
+  /**
+   * Called when a fetch has left out a job because a value was unreadable. The replica takes care of the job. `damage` is
+   * set if the archive needs a repair.
+   */
+  onUndelivered?: (problem: ValueUnreadable, damage: Error | undefined) => void;
   /** Called when storage, Raft or the engine has failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }

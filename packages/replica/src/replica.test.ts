@@ -25,14 +25,15 @@ import type { ReplicaOptions } from "./replica-options.js";
 function node(more: Partial<ReplicaOptions> = {}) {
   const clock = new FakeClock();
   const archive = { append: () => {}, drop: () => {} };
-  const engine = new Engine({ archive, archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1_000_000 });
+  const values = { readValue: (_place: unknown, _seq: number, length: number) => new Uint8Array(length) };
+  const engine = new Engine({ archive, values, archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1_000_000 });
   const onFatal = (cause: unknown): never => {
     throw cause;
   };
   const limits = { pendingMax: 1000, entriesInFlightMax: 2, memoryBytesMax: 1e9, stateHashEntries: 100 };
   const replica = new Replica(
     engine,
-    { find: async () => undefined, findEach: async () => {} },
+    { find: async () => undefined, findEach: async () => {}, warm: async () => {} },
     { clock, ...limits, diskPressure: () => false, onFatal, ...more },
   );
   const core = { drops: 0, index: 1, proposals: 0, term: 0, log: [] as CommittedEntry[] };
@@ -195,8 +196,8 @@ function withLargeJobs() {
   ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues });
   const fetched = ask(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 140 });
   const ids = read(FetchBatchResponseSchema, fetched).jobs.map(({ jobId }) => jobId);
-  const checkpointJson = JSON.stringify("x".repeat(250_000));
-  for (const id of ids) ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs: { [id]: { checkpointJson } } });
+  const progressJson = JSON.stringify("x".repeat(250_000)); // Progress stays in memory, so each change copies it.
+  for (const id of ids) ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs: { [id]: { progressJson } } });
   core.proposals = 0;
   return { ask, clock, core, ids, read, replica };
 }
@@ -245,7 +246,7 @@ test("a frame with acks of large jobs fetches and enqueues once, and reports its
 
 test("a heartbeat that changes large jobs takes several entries, and reports the earliest end of a lease", () => {
   const { ask, core, ids, read } = withLargeJobs();
-  const jobs = Object.fromEntries(ids.map((id, i) => [id, { progressJson: "{}", leaseDuration: i === 70 ? 9 : 99 }]));
+  const jobs = Object.fromEntries(ids.map((id, i) => [id, { checkpointJson: "{}", leaseDuration: i === 70 ? 9 : 99 }]));
   const response = read(HeartbeatResponseSchema, ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs }));
   expect(core.proposals).toBe(3);
   expect(ids.map((id) => response.jobs[id].status)).toEqual(Array(140).fill("ok"));

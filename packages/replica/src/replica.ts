@@ -4,6 +4,7 @@
 import type { Engine } from "@corvo/engine";
 import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
+import type { ArchiveStore } from "@corvo/storage";
 import type { FinishedJobs } from "./archive-lookup.js";
 import { Capacity, logFullRefusal } from "./capacity.js";
 import { Batch, type Command, loggedFlags, notLeader, overloaded, type Reply, shuttingDown } from "./commands.js";
@@ -24,6 +25,7 @@ import { Pauses } from "./pauses.js";
 import { decidedMs, newCounters, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
 import { StateHashes } from "./state-hashes.js";
 import { Ticker } from "./ticker.js";
+import { commandForUndelivered, damageOf } from "./unreadable-values.js";
 import { waitUntil } from "./wait-until.js";
 
 /**
@@ -70,7 +72,7 @@ export class Replica {
 
   constructor(
     readonly engine: Engine,
-    finished: FinishedJobs,
+    private readonly archive: FinishedJobs & Pick<ArchiveStore, "warm">,
     private readonly options: ReplicaOptions,
   ) {
     const clock = options.logClock ?? new LogClock(options.clock);
@@ -86,7 +88,7 @@ export class Replica {
     this.level = new Level(engine, options.levels);
     const begins = (): void => this.level.begin(this.raft as RaftNode);
     this.leadership = new Leadership(engine, clock, { add, begins, begun });
-    this.handingOver = new HandOver(clock, this.inFlight, this.leadership, add);
+    this.handingOver = new HandOver(clock, () => this.isDrained, this.leadership, add);
     this.waiters = new FetchWaiters(clock);
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
@@ -95,11 +97,17 @@ export class Replica {
       hasPending: () => !this.isDrained,
       overloaded: () => void this.counters.overloaded++,
     });
-    this.capacity = new Capacity(engine, options.memoryBytesMax, options.diskPressure, () => this.otherShardsMemory());
-    this.lookups = new LookupSubmitter(engine, finished, {
+    this.capacity = new Capacity(
+      engine,
+      options.memoryBytesMax,
+      options.diskPressure,
+      () => this.otherShardsMemory(),
+      options.freeDisk,
+    );
+    this.lookups = new LookupSubmitter(engine, archive, {
       add,
       notServing: () => this.notServing(),
-      hasOthers: () => (this.raft?.nodes.voters.length ?? 0) > 1,
+      hasOthers: () => this.hasOthers,
       fail: (cause) => this.stopNow(cause),
       soon: (run) => clock.soon(run),
     });
@@ -126,6 +134,11 @@ export class Replica {
   /** Whether this node is the leader and its first command has been applied. */
   get serving(): boolean {
     return this.leadership.isConfirmed && !this.stopping && !this.dead;
+  }
+
+  /** Whether other nodes have a copy of the data and could become the leader. */
+  get hasOthers(): boolean {
+    return (this.raft?.nodes.voters.length ?? 0) > 1;
   }
 
   /** Returns the error for commands if this node is not serving. */
@@ -390,6 +403,7 @@ export class Replica {
       this.engine.apply(entry.data, entry.index, entry.term, this.partialCommands.sinkOf(mine.batch));
       this.hashes.isApplying = false;
       failpoint("apply-after");
+      this.afterFetches();
       const commands = mine.batch.commands - this.partialCommands.putBack();
       this.counters.appliedCommands += commands;
       this.counters.appliedEntries++;
@@ -400,6 +414,17 @@ export class Replica {
     this.engine.apply(entry.data, entry.index, entry.term);
     this.counters.appliedEntries++;
     this.onApplied?.(entry.index, 0, 0, 0);
+  }
+
+  /** Ends the leases of jobs whose values could not be read, and loads the values of the next jobs. */
+  private afterFetches(): void {
+    for (const job of this.engine.takeUndelivered()) {
+      // A hand-over waits for this command instead of holding it. The job would otherwise lose an attempt.
+      if (this.leadership.isConfirmed) this.gather(commandForUndelivered(job, this.hasOthers), undefined);
+      this.options.onUndelivered?.(job.problem, damageOf(job.problem));
+    }
+    const ahead = this.engine.takeValuesAhead();
+    if (ahead.length > 0) void this.archive.warm(ahead);
   }
 
   private tick(): void {

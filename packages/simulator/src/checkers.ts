@@ -161,6 +161,8 @@ function checkTrace(
       breaches.push(`J5: ${id}: leased again (fence ${after.fence}) while the lease of fence ${before.fence} ran`);
     }
   }
+  const altered = last && grants.find(({ payload }) => payload !== last.payload);
+  if (altered) breaches.push(`J2: ${id}: the lease with fence ${altered.fence} had another payload than the job`);
   const beyond = grants.find(({ attempt, maxRetries }) => attempt > Math.max(1, maxRetries));
   if (beyond && resets.length === 0)
     breaches.push(`J7: ${id}: attempt ${beyond.attempt} of ${beyond.maxRetries} was leased`);

@@ -106,7 +106,7 @@ class Flows {
     const job: JobToAdd = merges ? plain : rng.oneIn(4) ? { ...given } : { ...plain, delayMs, after };
     if (flow?.sequence?.holdOnFailure && rng.oneIn(2)) job.maxRetries = 1;
     if (merges && rng.oneIn(2)) job.delayMs = rng.pick([1, 100, 1_000]);
-    if (mode === "collect") job.payload = JSON.stringify(some(rng, 1, rng.pick([1, 1, 2]), () => rng.below(100)));
+    if (mode === "collect") job.payload = JSON.stringify(some(rng, 1, rng.pick([1, 1, 2]), () => collectedItem(rng)));
     if (rng.oneIn(6)) job.timeLimitMs = rng.pick([1, 100, 1_000, 1_500, 90_000]);
     return { ...job, flow };
   }
@@ -179,4 +179,10 @@ class Flows {
         return { verb: "setAgeing", name: queue, ageingMs: rng.pick([0, 1, 100, 1_000]) };
     }
   }
+}
+
+/** Half of the items are so large that two of them make a payload that is stored as a value. */
+function collectedItem(rng: Rng): number | string {
+  const n = rng.below(100);
+  return n < 50 ? n : `${n}`.repeat(300);
 }

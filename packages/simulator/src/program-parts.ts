@@ -8,27 +8,34 @@ import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd } from "./spec.js
 export const queues = ["a", "b", "mail"] as const;
 const keys = ["k1", "k2"] as const;
 export const priorities = ["critical", "high", "normal", "low", "High", "2", "3", "9"] as const;
+
+/** Returns a JSON object that is large enough to be stored as a value in the archive. */
+export const largeObject = (name: string): string => JSON.stringify({ [name]: name.repeat(1100 / name.length) });
+
 export const payloads = [
   "",
   '{"n":1}',
   '"text"',
   " [1, 2.50] ",
   "null",
-  `{"long":"${"x".repeat(300)}"}`,
+  largeObject("payload"),
   '{"ü":"\\u00e9 日本"}',
 ] as const;
 /** These payloads are formatted as `JSON.stringify` would, because the model does not preserve formatting. */
 const laterSteps: readonly Omit<ChainJob, "queue">[] = [
   { payload: "" },
-  { payload: '{"x":1}', options: { priority: "high", maxRetries: 1, delayMs: 0 } },
+  { payload: largeObject("step"), options: { priority: "high", maxRetries: 1, delayMs: 0 } },
   { payload: '{"previous_job_id":"mine","error":2}' },
   { payload: "17" },
   { payload: "[1]", options: { priority: "7", maxRetries: 5, delayMs: 1 } },
 ];
-export const jsonObjects = ["{}", '{"step":1}', '{"step":2,"more":[true]}'] as const;
+export const jsonObjects = ["{}", '{"step":1}', largeObject("heartbeat")] as const;
 
 export function randomCallback(rng: Rng): BatchCallback {
-  return { callbackQueue: rng.oneIn(5) ? "" : rng.pick(queues), callbackPayload: rng.pick(["", '{"batch":1}', "[7]"]) };
+  return {
+    callbackQueue: rng.oneIn(5) ? "" : rng.pick(queues),
+    callbackPayload: rng.pick(["", largeObject("batch"), "[7]"]),
+  };
 }
 
 export function randomBatch(rng: Rng): BatchSpec {
@@ -84,7 +91,7 @@ export function randomJob(rng: Rng): JobToAdd {
   if (rng.oneIn(8)) job.expireAfterMs = rng.pick([0, 1, 2_500]);
   if (rng.oneIn(3))
     job.tags = rng.pick(['{"tenant":"t1"}', '{"tenant":"t2","risk":"high"}', '{"tenant":1,"risk":"high"}', "[]"]);
-  if (rng.oneIn(5)) job.checkpoint = '{"cp":0}';
+  if (rng.oneIn(5)) job.checkpoint = job.priority === undefined ? largeObject("first") : '{"cp":0}';
   if (rng.oneIn(10)) job.delayMs = rng.pick([0, 1, 1_000, 30_000]);
   const parent = rng.below(8);
   if (parent === 0) job.parentId = "job_parent";
@@ -127,8 +134,8 @@ const amounts = [0, 0.1, 0.25, 1, 1 / 3, 1e-9, 0.000_000_15, -1] as const;
 export const randomAck = (rng: Rng): AckSpec => ({
   job: randomLeased(rng),
   fence: randomFence(rng),
-  result: rng.pick(["", "", '{"ok":true}', "17"]),
-  checkpoint: rng.oneIn(4) ? '{"cp":"ack"}' : "",
+  result: rng.pick(["", "", largeObject("result"), "17"]),
+  checkpoint: rng.oneIn(4) ? largeObject("ack") : "",
   agentStatus: rng.oneIn(3) ? rng.pick(["continue", "continue", " Continue ", "hold", "done", "what"]) : "",
   holdReason: rng.oneIn(5) ? rng.pick(["mine", " "]) : "",
   stepStatus: rng.oneIn(5) ? rng.pick(["exit", " Exit ", "continue", "what"]) : "",

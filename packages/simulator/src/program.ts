@@ -4,6 +4,7 @@ import type { Command, JobState } from "./model/command.js";
 import { jobStates, jobVerbs } from "./model/command.js";
 import {
   jsonObjects,
+  largeObject,
   payloads,
   priorities,
   queues,
@@ -172,7 +173,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         job: randomLeased(rng),
         fence: randomFence(rng),
         error: rng.pick(["", "boom", "größer"]),
-        backtrace: rng.oneIn(2) ? "at line 1" : "",
+        backtrace: rng.oneIn(2) ? "at line 1\n".repeat(110) : "",
         ...rng.pick([{}, {}, {}, { final: true }, { retryAfterMs: 0 }, { retryAfterMs: 1_500 }]),
       };
     case "step":
@@ -189,7 +190,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         do: "release",
         job: randomLeased(rng),
         fence: randomFence(rng),
-        checkpoint: rng.oneIn(3) ? '{"cp":"back"}' : "",
+        checkpoint: rng.oneIn(3) ? largeObject("back") : "",
         reason: rng.oneIn(3) ? "später" : "",
         ...rng.pick([
           {},
@@ -219,7 +220,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         command: {
           verb: "revise",
           payload: rng.oneIn(2) ? rng.pick(payloads) : "",
-          checkpoint: rng.oneIn(4) ? '{"cp":"person"}' : "",
+          checkpoint: rng.oneIn(4) ? largeObject("person") : "",
           note: rng.oneIn(2) ? rng.pick(["please", "größer"]) : "",
         },
       };

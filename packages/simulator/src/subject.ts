@@ -2,7 +2,7 @@
 // finished jobs in the archive.
 
 import { create, type DescMethod, toBinary } from "@bufbuild/protobuf";
-import { Engine, type EngineOptions } from "@corvo/engine";
+import { Engine, type EngineOptions, ValueUnreadable } from "@corvo/engine";
 import { PurgeCommandSchema, StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { commandFlags, formatJobId, isRefusal, mayNeedArchive, parseJobId, Verb } from "@corvo/protocol";
 import { archiveRecordOverheadBytes } from "@corvo/storage";
@@ -149,16 +149,23 @@ export class Subject {
     return encodeCommand(command, (one) => this.#prepared(one));
   }
 
-  /** Looks up finished jobs as the leader would, and attaches the result to the command. */
+  /** Looks up finished jobs and values as the leader would, and attaches the result to the command. */
   #prepared(command: WireCommand): WireCommand {
     const dependencies = this.#engine.dependencies(command.verb, command.body);
     if (dependencies) return withFacts(command, this.#facts(dependencies));
     const seq = mayNeedArchive(command.verb) ? this.#engine.needsArchive(command.body) : undefined;
-    if (seq === undefined) return command;
-    const found = this.archive.find(seq);
+    const found = seq === undefined ? undefined : this.archive.find(seq);
+    const values = command.verb === Verb.REPLAY ? this.#engine.valuesToReplay(command.body, found) : [];
+    if (values instanceof ValueUnreadable) throw values;
+    if (seq === undefined && values.length === 0) return command;
     this.archived++;
     const others = found && this.#engine.runsAgain(command.verb) ? this.#engine.dependenciesOfRecord(found.bytes) : [];
-    return withArchivedJob(command, found && { seq, bytes: found.bytes, ...found.place }, this.#facts(others));
+    return withArchivedJob(
+      command,
+      found && { seq: found.seq, bytes: found.bytes, ...found.place },
+      this.#facts(others),
+      values,
+    );
   }
 
   #facts(seqs: readonly number[]): ArchivedFact[] {
@@ -368,7 +375,7 @@ export interface SubjectCut {
 }
 
 function optionsFor(archive: MemoryArchive): EngineOptions {
-  return { archive, archiveRecordOverheadBytes, archiveSegmentBytesMax, eventsKept: 4096 };
+  return { archive, values: archive, archiveRecordOverheadBytes, archiveSegmentBytesMax, eventsKept: 4096 };
 }
 
 async function* oneByOne(chunks: readonly Uint8Array[]): AsyncIterable<Uint8Array> {

@@ -7,6 +7,7 @@ import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, callerFacts, chosenNamespace } from "../rpc/admin-caller.js";
+import { withWarmValues } from "../rpc/find-job.js";
 import type { Shard } from "../shards/shard.js";
 import { timeMsMax } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
@@ -47,8 +48,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
     let bytes = 0;
     let first = true;
     const seen = new SequenceSet();
-    const { replica, archive } = context.shards[context.namespaces.shardOf(namespace) ?? 0];
-    const reads = replica.engine.reads(owner);
+    const shard = context.shards[context.namespaces.shardOf(namespace) ?? 0];
+    const reads = shard.replica.engine.reads(owner);
     const add = (job: JobRecord): void => {
       const text = jobText(job, reads);
       parts.push(first ? text : `,${text}`);
@@ -66,7 +67,12 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       const end = reads.archiveEnd;
       isComplete = true;
       for (let row: number | undefined = 0; row !== undefined; ) {
-        const slice = reads.liveFrom(row, sliceJobs);
+        const start: number = row;
+        const slice = await withWarmValues(
+          shard,
+          () => reads.liveFrom(start, sliceJobs),
+          ({ jobs }) => jobs.flatMap(({ values }) => values),
+        );
         for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
         row = slice.next;
         if (bytes > pieceBytes) yield take();
@@ -74,7 +80,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       }
       const from = unread;
       unread = reads.archiveEnd;
-      for await (const { job, place } of archivedJobs(archive, from, reads, seen, pause)) {
+      for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause)) {
         add(job);
         // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
         if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
@@ -105,7 +111,7 @@ const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.pare
  * its job was retried since the export began: it is then live, or has a later record, which a further round looks for.
  */
 async function* archivedJobs(
-  archive: Shard["archive"],
+  shard: Shard,
   start: ArchivePlace,
   reads: Pick<Reads, "archiveEnd" | "readArchived" | "findLive">,
   seen: SequenceSet,
@@ -117,11 +123,13 @@ async function* archivedJobs(
   do {
     const to = reads.archiveEnd;
     let missing: SequenceSet | undefined;
-    for await (const { bytes, place } of archive.recordsBetween(from, to)) {
+    for await (const { bytes, place } of shard.archive.recordsBetween(from, to)) {
       if (++read % sliceJobs === 0) await pause();
       const { seq, createdMs } = archived.read(bytes, 0, bytes.length);
       if (seen.has(seq) || wanted?.has(seq) === false) continue;
-      const job = reads.readArchived(bytes, place) ?? reads.findLive({ createdMs, seq40: seq % jobIdSequences });
+      const current = () =>
+        reads.readArchived(bytes, place) ?? reads.findLive({ createdMs, seq40: seq % jobIdSequences });
+      const job = await withWarmValues(shard, current, (found) => found?.values ?? []);
       if (job === undefined) (missing ??= new SequenceSet()).add(seq);
       else if (seen.add(seq)) yield { job, place };
     }

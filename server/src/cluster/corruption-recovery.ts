@@ -57,7 +57,7 @@ export class CorruptionRecovery {
   }
 
   /**
-   * Call this when a finished job turns out to be corrupt. The log and the state are intact, so the node keeps voting
+   * Call this when a finished job or a large value turns out to be corrupt. The log and the state are intact, so the node keeps voting
    * until the leader lets it rejoin. It does not ask a third time within an hour, because it has to rejoin once the
    * leader accepts.
    */
@@ -65,7 +65,7 @@ export class CorruptionRecovery {
     if (this.asks || !this.membership.hasPeers) return;
     this.asks = true;
     this.log.error(
-      "finished jobs on this node are damaged; it will rejoin the cluster and copy the data once the leader accepts it",
+      "jobs in this node's archive are damaged; it will rejoin the cluster and copy the data once the leader accepts it",
       {
         reason,
         runbook: damageRunbook,

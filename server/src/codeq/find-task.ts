@@ -2,7 +2,7 @@ import type { JobBrief, JobRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../rpc/context.js";
-import { findJob } from "../rpc/find-job.js";
+import { findJob, findWholeJob } from "../rpc/find-job.js";
 import type { CodeqDeps } from "./deps.js";
 import { jobIdOf } from "./ids.js";
 
@@ -16,7 +16,7 @@ export async function findTask(
   deps: CodeqDeps,
   call: Call,
   id: string,
-  find: typeof findLikelyLive = findJob,
+  find: typeof findLikelyLive = findWholeJob,
 ): Promise<JobRecord | undefined> {
   const job = await find(deps, call, jobIdOf(id));
   if (job !== undefined || !uuid.test(id)) return job;

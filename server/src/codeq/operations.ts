@@ -8,7 +8,7 @@ import { Verb } from "@corvo/protocol";
 import { type Call, jsonExcess, RpcError } from "@corvo/transport";
 import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
-import { findJob } from "../rpc/find-job.js";
+import { findWholeJob } from "../rpc/find-job.js";
 import { nodeRows } from "../shards/node-status.js";
 import { callOf } from "../util/call-context.js";
 import { encode, timestamp } from "../util/messages.js";
@@ -81,7 +81,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       let chars = 0;
       // One at a time: the page of the search does not count checkpoints and errors.
       for (const { id } of found) {
-        const job = await findJob(deps, call, id);
+        const job = await findWholeJob(deps, call, id);
         if (job === undefined) continue;
         const task = taskMessage(job, tenant);
         tasks.push(task);

@@ -1,5 +1,5 @@
 // Finds a job by its ID. Live jobs are in the engine's memory, and finished jobs are in the archive on disk.
-import type { JobRecord } from "@corvo/engine";
+import type { JobRecord, ValueRange } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
@@ -9,6 +9,32 @@ import type { RpcDeps } from "./deps.js";
 /** Returns one of the caller's jobs, or undefined if it has no job with this ID. */
 export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
   return findJobOf(deps, () => callerOf(call), text);
+}
+
+/** Works like `findJob`, for a caller that is going to use the job's payload, checkpoint, result or backtraces. */
+export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
+  return withWarmValues(
+    deps,
+    () => findJob(deps, call, text),
+    (job) => job?.values ?? [],
+  );
+}
+
+/**
+ * Runs a query, and loads the values of its result in the thread pool, so that using them does not block the main thread.
+ * If the state has changed meanwhile, some of them may have been erased, so the query then runs again.
+ */
+export async function withWarmValues<T>(
+  { archive, replica }: { archive: Pick<ArchiveStore, "warm">; replica: Pick<RpcDeps["replica"], "engine"> },
+  query: () => T | Promise<T>,
+  valuesOf: (result: T) => readonly ValueRange[],
+): Promise<T> {
+  const result = await query();
+  const values = valuesOf(result);
+  if (values.length === 0) return result;
+  const index = replica.engine.appliedIndex;
+  await archive.warm(values);
+  return replica.engine.appliedIndex === index ? result : query();
 }
 
 /** Finds a job for any caller. It tries again if the job changes while the archive is being read. */

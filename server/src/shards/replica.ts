@@ -4,11 +4,13 @@ import { join } from "node:path";
 import { coreUrl } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
+import { damageRunbook } from "../cluster/damage.js";
 import type { Membership } from "../cluster/membership.js";
 import type { ServerOptions } from "../config/options.js";
 import { calendar } from "../cron/calendar.js";
-import { freeBytesOf } from "../util/free-space.js";
+import { freeBytesOf, recentFreeSpace } from "../util/free-space.js";
 import type { Log } from "../util/log.js";
+import { toRpcError } from "../util/messages.js";
 import { nodeRandom } from "../util/random.js";
 
 let compiledCore: Promise<WebAssembly.Module> | undefined;
@@ -59,8 +61,18 @@ export async function startReplica(
     calendar,
     levels: options.levels,
     diskPressure: () => stores.space.pressure !== "none",
+    freeDisk: recentFreeSpace(options.dataDir, options.clock),
     logRoomBytes: () => stores.log.roomBytes,
     onFatal,
+    toError: toRpcError,
+    onUndelivered(problem, damage) {
+      log.error("a job was not sent to its worker, because its data cannot be read from the disk", {
+        job_id: problem.jobId,
+        error: (damage ?? problem).message,
+        runbook: damageRunbook,
+      });
+      if (damage !== undefined) membership?.recovery.archiveDamaged(damage);
+    },
     onDamagedSnapshot: (cause) =>
       log.warn("a snapshot is damaged; recovering from an older snapshot and the log", { error: cause.message }),
     // A routine snapshot must not be what fills the disk. On a full disk it may take all there is, because the log before it can

@@ -1,5 +1,7 @@
 // Measures the free space on the disk of a directory.
 import { statfs } from "node:fs/promises";
+import type { Clock } from "@corvo/protocol";
+import type { FreeDisk } from "@corvo/replica";
 import { sharedRun } from "./shared-run.js";
 
 const readers = new Map<string, () => Promise<number>>();
@@ -9,6 +11,28 @@ export function freeBytesOf(directory: string): Promise<number> {
   let reader = readers.get(directory);
   if (reader === undefined) readers.set(directory, (reader = sharedRun(() => readFreeBytes(directory))));
   return reader();
+}
+
+const measurementMs = 1000;
+
+/**
+ * Returns a function that gives the latest measurement of a disk's free space without waiting. Using a measurement that is
+ * a second old starts the next one, so an idle server measures nothing.
+ */
+export function recentFreeSpace(directory: string, clock: Clock): () => FreeDisk | undefined {
+  let latest: FreeDisk | undefined;
+  let startedMs = Number.NEGATIVE_INFINITY;
+  return () => {
+    const nowMs = clock.monotonicMs();
+    if (nowMs - startedMs >= measurementMs) {
+      startedMs = nowMs;
+      freeBytesOf(directory).then(
+        (bytes) => (latest = { bytes }),
+        () => (latest = undefined),
+      );
+    }
+    return latest;
+  };
 }
 
 async function readFreeBytes(directory: string): Promise<number> {

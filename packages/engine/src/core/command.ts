@@ -1,7 +1,11 @@
 // Running one command: its bytes, the dispatch to its handler, the work that it may do, and dry runs.
 
 import { putText, WireError, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { FinishedJobCommandReader, FinishedJobFactReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import {
+  AttachedValueReader,
+  FinishedJobCommandReader,
+  FinishedJobFactReader,
+} from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, limits, type Refusal, refuse, type Verb } from "@corvo/protocol";
 import {
   entryWorkOfEvent,
@@ -12,11 +16,20 @@ import {
   writtenBytesMax,
 } from "./limits.js";
 import type { State } from "./state.js";
+import { sameBytes } from "./tables/hash-index.js";
 import { ensure } from "./tables/invariant.js";
+import { isReference } from "./tables/value-reference.js";
 import { tenantOf } from "./tenant.js";
 
 const wrapped = new FinishedJobCommandReader();
 const fact = new FinishedJobFactReader();
+const attached = new AttachedValueReader();
+
+/** A value that the leader has read for a command. */
+export interface AttachedValue {
+  reference: Uint8Array;
+  content: Uint8Array;
+}
 
 /** The command that is being applied. A single instance is reused, and all ranges refer to `buf`. */
 export class Command {
@@ -71,6 +84,22 @@ export class Command {
     }
     const i = this.facts.get(seq);
     return i === undefined ? undefined : fact.read(this.buf, wrapped.othersStart[i], wrapped.othersEnd[i]);
+  }
+
+  /** Whether the leader has attached values to the command. */
+  get hasValues(): boolean {
+    return this.isLookedUp && wrapped.valuesCount > 0;
+  }
+
+  /** Returns the text of a stored field, or undefined if it is a value that the leader has not attached. */
+  resolve(stored: Uint8Array): Uint8Array | undefined {
+    if (!isReference(stored)) return stored;
+    for (let i = 0; this.isLookedUp && i < wrapped.valuesCount; i++) {
+      const value = attached.read(this.buf, wrapped.valuesStart[i], wrapped.valuesEnd[i]);
+      if (sameBytes(stored, 0, stored.length, this.buf, value.referenceStart, value.referenceEnd))
+        return this.buf.subarray(value.contentStart, value.contentEnd);
+    }
+    return undefined;
   }
 
   get body(): Uint8Array {

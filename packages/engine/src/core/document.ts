@@ -1,6 +1,6 @@
 // A job's document (`JobDocument`) holds what the job accumulates while it runs: checkpoint, progress, result, failures,
 // and a few small values called facts. Most jobs never get one. An edit rewrites the document without decoding its
-// large fields.
+// large fields. While the job is unfinished, its large checkpoint, result and backtraces are values (see `values.ts`).
 
 import {
   beginMessage,
@@ -16,17 +16,20 @@ import {
   encodeJobDocument,
   JobDocumentReader,
   JobDocumentTag,
+  JobFailureReader,
   JobFailureTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import type { Acknowledgement } from "./hooks.js";
-import { failureBytesKeptMax } from "./limits.js";
+import { failureBytesKeptMax, valueBytesMin } from "./limits.js";
 import { countJobMemory, hasRoomForData, smallTextBytes, textRefusal } from "./memory.js";
 import type { State } from "./state.js";
 import { TextKind } from "./tables/arena.js";
-import { cutText, noBytes } from "./tables/bytes.js";
+import { cutText, noBytes, replaceField } from "./tables/bytes.js";
+import { isReference, parseReference } from "./tables/value-reference.js";
 import type { Worker } from "./tables/workers.js";
+import { inlineBytes, needsValue, referencesOfTexts, releaseUnused, resemblesReference, storeValue } from "./values.js";
 
 /** The small fields of `JobDocument`, which documents them. */
 export type JobFacts = ReturnType<typeof factsIn>;
@@ -72,8 +75,8 @@ export function updateFacts(s: State, row: number, changes: Partial<JobFacts>): 
   changeDocument(s, row, change);
 }
 
-/** Returns a copy of the job's latest checkpoint, which may be empty. */
-export function readCheckpoint(s: State, row: number): Uint8Array {
+/** Returns a copy of the job's latest checkpoint as it is stored. It may be empty, or a reference. */
+export function storedCheckpoint(s: State, row: number): Uint8Array {
   const stored = readDocument(s, row);
   const from = stored.checkpointJsonEnd === 0 ? s.readRequest(row, request) : stored;
   return from.buf.slice(from.checkpointJsonStart, from.checkpointJsonEnd);
@@ -83,6 +86,7 @@ const request = new EnqueueRequestReader();
 
 const emptyObject = new Uint8Array([0x7b, 0x7d]);
 const reader = new JobDocumentReader();
+const failure = new JobFailureReader();
 const scratch = new Writer(4096);
 
 /** The byte ranges of the artifacts in a request. */
@@ -104,6 +108,9 @@ export class DocumentEdit {
   progressEnd = 0;
   resultStart = 0;
   resultEnd = 0;
+  /** What `storeValue` has returned for the new checkpoint and result, if a feature has stored them already. */
+  storedCheckpoint: Uint8Array | undefined;
+  storedResult: Uint8Array | undefined;
   /** Whether to set the result to `{}`. */
   resultObject = false;
   /** Set the artifacts only for a job that is finishing. If the job runs again, its next edit drops them. */
@@ -139,7 +146,7 @@ export class DocumentEdit {
     this.error = this.worker = undefined;
     this.startedMs = 0;
     this.failuresKeptMax = limits.failuresKeptMax;
-    this.hold = undefined;
+    this.hold = this.storedCheckpoint = this.storedResult = undefined;
     this.facts = this.artifacts = this.ack = undefined;
     return this;
   }
@@ -160,71 +167,146 @@ export class DocumentEdit {
 
 export const edit = new DocumentEdit();
 
+/**
+ * Says where a document goes. A finished job's record is on disk anyway, so its new texts stay inline however large they
+ * are.
+ */
+type Destination = "memory" | "archive";
+
 /** Writes a job's document with the changes applied. An empty document produces no bytes. */
-export function writeDocument(w: Writer, s: State, row: number, change: DocumentEdit | undefined): void {
+export function writeDocument(
+  w: Writer,
+  s: State,
+  row: number,
+  change: DocumentEdit | undefined,
+  to: Destination,
+): void {
   const address = s.jobs.document(row);
   if (address === 0) {
-    if (change?.any) writeNew(w, change);
+    if (change?.any) writeNew(w, s, row, change, to);
     return;
   }
   const memory = s.arena.memory(address);
   const start = s.arena.start(address);
   const end = start + s.arena.length(address);
-  writeEdited(w, memory, start, end, change);
+  if (change?.any) writeEdited(w, s, row, reader.read(memory, start, end), change, to);
+  else putRaw(w, memory, start, end);
 }
 
-function writeNew(w: Writer, change: DocumentEdit): void {
+function writeNew(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
   const { source } = change;
-  if (change.checkpointEnd !== 0)
-    putRange(w, JobDocumentTag.checkpointJson, source, change.checkpointStart, change.checkpointEnd);
+  if (change.checkpointEnd !== 0) writeCheckpoint(w, s, row, change, to);
   if (change.progressEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);
-  writeResult(w, change);
+  writeResult(w, s, row, change, to);
   if (change.hold !== undefined) putBytes(w, JobDocumentTag.holdReason, change.hold);
   if (change.failure) {
-    writeFailure(w, change);
+    writeFailure(w, s, row, change, to);
     putUint32(w, JobDocumentTag.failuresTotal, 1);
   }
   if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
   if (change.facts !== undefined) encodeJobDocument(w, change.facts);
 }
 
-/** Writes the document in `old[start, end)` with the changes applied. */
+/** Writes the document `d` with the changes applied. `d` can also be from the archive, with large texts inline. */
 export function writeEdited(
   w: Writer,
-  old: Uint8Array,
-  start: number,
-  end: number,
-  change: DocumentEdit | undefined,
+  s: State,
+  row: number,
+  d: JobDocumentReader,
+  change: DocumentEdit,
+  to: Destination,
 ): void {
-  if (change === undefined || !change.any) return putRaw(w, old, start, end);
-  const d = reader.read(old, start, end);
+  const old = d.buf;
   const { source } = change;
-  if (change.checkpointEnd !== 0)
-    putRange(w, JobDocumentTag.checkpointJson, source, change.checkpointStart, change.checkpointEnd);
+  if (change.checkpointEnd !== 0) writeCheckpoint(w, s, row, change, to);
   else if (d.checkpointJsonEnd !== 0)
-    putRange(w, JobDocumentTag.checkpointJson, old, d.checkpointJsonStart, d.checkpointJsonEnd);
+    putOldText(w, JobDocumentTag.checkpointJson, s, row, old, d.checkpointJsonStart, d.checkpointJsonEnd, to);
   if (change.progressEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);
   else if (d.progressJsonEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, old, d.progressJsonStart, d.progressJsonEnd);
-  if (change.resultEnd !== 0 || change.resultObject) writeResult(w, change);
-  else if (d.resultJsonEnd !== 0) putRange(w, JobDocumentTag.resultJson, old, d.resultJsonStart, d.resultJsonEnd);
+  if (change.resultEnd !== 0 || change.resultObject) writeResult(w, s, row, change, to);
+  else if (d.resultJsonEnd !== 0)
+    putOldText(w, JobDocumentTag.resultJson, s, row, old, d.resultJsonStart, d.resultJsonEnd, to);
   if (change.hold !== undefined) putBytes(w, JobDocumentTag.holdReason, change.hold);
   else if (!change.clearHold && d.holdReasonEnd !== 0)
     putRange(w, JobDocumentTag.holdReason, old, d.holdReasonStart, d.holdReasonEnd);
   for (let i = firstKept(d, change); i < d.failuresCount; i++)
-    putRange(w, JobDocumentTag.failures, old, d.failuresStart[i], d.failuresEnd[i]);
-  if (change.failure) writeFailure(w, change);
+    putOldFailure(w, s, row, old, d.failuresStart[i], d.failuresEnd[i], to);
+  if (change.failure) writeFailure(w, s, row, change, to);
   const total = d.failuresTotal + (change.failure ? 1 : 0);
   if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
   if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
   encodeJobDocument(w, change.facts ?? (change.clearHold ? { ...factsIn(d), budgetHold: 0, heldAtMs: 0 } : factsIn(d)));
 }
 
-function writeResult(w: Writer, change: DocumentEdit): void {
-  if (change.resultEnd !== 0)
-    putRange(w, JobDocumentTag.resultJson, change.source, change.resultStart, change.resultEnd);
+/** Writes a field with a text from a request, or with a reference to it. */
+function putNewText(
+  w: Writer,
+  tag: number,
+  s: State,
+  row: number,
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  to: Destination,
+): void {
+  const isValue = to === "memory" ? needsValue(buf, start, end) : resemblesReference(buf, start, end);
+  if (isValue) putBytes(w, tag, storeValue(s, row, buf, start, end));
+  else putRange(w, tag, buf, start, end);
+}
+
+/** Copies a stored field, which may hold a reference. A large text of a job that returns to memory becomes a value. */
+function putOldText(
+  w: Writer,
+  tag: number,
+  s: State,
+  row: number,
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  to: Destination,
+): void {
+  if (end - start < valueBytesMin) putRange(w, tag, buf, start, end);
+  else putNewText(w, tag, s, row, buf, start, end, to);
+}
+
+function putOldFailure(
+  w: Writer,
+  s: State,
+  row: number,
+  buf: Uint8Array,
+  start: number,
+  end: number,
+  to: Destination,
+): void {
+  const f = to === "memory" && end - start >= valueBytesMin ? failure.read(buf, start, end) : undefined;
+  if (f === undefined || f.backtraceEnd - f.backtraceStart < valueBytesMin)
+    return putRange(w, JobDocumentTag.failures, buf, start, end);
+  const reference = storeValue(s, row, buf, f.backtraceStart, f.backtraceEnd);
+  putBytes(w, JobDocumentTag.failures, replaceField(buf.subarray(start, end), JobFailureTag.backtrace, reference));
+}
+
+function writeCheckpoint(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
+  if (change.storedCheckpoint !== undefined) putBytes(w, JobDocumentTag.checkpointJson, change.storedCheckpoint);
+  else
+    putNewText(
+      w,
+      JobDocumentTag.checkpointJson,
+      s,
+      row,
+      change.source,
+      change.checkpointStart,
+      change.checkpointEnd,
+      to,
+    );
+}
+
+function writeResult(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
+  if (change.storedResult !== undefined) putBytes(w, JobDocumentTag.resultJson, change.storedResult);
+  else if (change.resultEnd !== 0)
+    putNewText(w, JobDocumentTag.resultJson, s, row, change.source, change.resultStart, change.resultEnd, to);
   else if (change.resultObject) putBytes(w, JobDocumentTag.resultJson, emptyObject);
 }
 
@@ -233,13 +315,13 @@ function writeArtifacts(w: Writer, source: Uint8Array, r: ArtifactRanges): void 
     putRange(w, JobDocumentTag.artifacts, source, r.artifactsStart[i], r.artifactsEnd[i]);
 }
 
-function writeFailure(w: Writer, change: DocumentEdit): void {
+function writeFailure(w: Writer, s: State, row: number, change: DocumentEdit, to: Destination): void {
   const at = beginMessage(w, JobDocumentTag.failures, 64);
   putUint32(w, JobFailureTag.attempt, change.attempt);
   if (change.error !== undefined) putBytes(w, JobFailureTag.error, change.error);
   else putRange(w, JobFailureTag.error, change.source, change.errorStart, change.errorEnd);
   if (change.backtraceEnd !== 0)
-    putRange(w, JobFailureTag.backtrace, change.source, change.backtraceStart, change.backtraceEnd);
+    putNewText(w, JobFailureTag.backtrace, s, row, change.source, change.backtraceStart, change.backtraceEnd, to);
   putUint64(w, JobFailureTag.atMs, change.atMs);
   const { worker, startedMs } = change;
   if (worker !== undefined && worker.idBytes > 0) putRange(w, JobFailureTag.workerId, worker.name, 0, worker.idBytes);
@@ -253,18 +335,27 @@ function firstKept(d: JobDocumentReader, change: DocumentEdit): number {
   if (!change.failure) return 0;
   let first = Math.max(0, d.failuresCount + 1 - change.failuresKeptMax);
   let bytes = change.errorEnd - change.errorStart + change.backtraceEnd - change.backtraceStart;
-  for (let i = first; i < d.failuresCount; i++) bytes += d.failuresEnd[i] - d.failuresStart[i];
-  for (; first < d.failuresCount && bytes > failureBytesKeptMax; first++)
-    bytes -= d.failuresEnd[first] - d.failuresStart[first];
+  for (let i = first; i < d.failuresCount; i++) bytes += failureBytes(d, i);
+  for (; first < d.failuresCount && bytes > failureBytesKeptMax; first++) bytes -= failureBytes(d, first);
   return first;
+}
+
+/** Returns the size of a stored failure, including a backtrace that is a value. */
+function failureBytes(d: JobDocumentReader, i: number): number {
+  const { buf, start, end, backtraceStart, backtraceEnd } = failure.read(d.buf, d.failuresStart[i], d.failuresEnd[i]);
+  return (
+    end - start + (isReference(buf, backtraceStart, backtraceEnd) ? parseReference(buf, backtraceStart).length : 0)
+  );
 }
 
 /** Applies changes to the document of an unfinished job. The caller must have called `touch` on the row. */
 export function changeDocument(s: State, row: number, change: DocumentEdit): void {
   if (!change.any) return;
+  const before = s.jobs.document(row) === 0 ? undefined : referencesOfTexts(s, row);
   scratch.reset();
-  writeDocument(scratch, s, row, change);
+  writeDocument(scratch, s, row, change, "memory");
   replaceDocument(s, row, scratch);
+  if (before !== undefined) releaseUnused(s, row, before);
 }
 
 /** Replaces the document of an unfinished job, or removes the document if `w` is empty. */
@@ -295,5 +386,6 @@ export function growthRefusal(
 ): Refusal | undefined {
   if (s.freeBytes === Infinity) return undefined;
   const d = readDocument(s, row);
-  return textRefusal(s, row, `${field}_json`, bytes, d[`${field}JsonEnd`] - d[`${field}JsonStart`]);
+  const inMemory = field === "progress" ? bytes : inlineBytes(bytes);
+  return textRefusal(s, row, `${field}_json`, inMemory, d[`${field}JsonEnd`] - d[`${field}JsonStart`]);
 }

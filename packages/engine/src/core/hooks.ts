@@ -109,6 +109,11 @@ export interface JobHooks {
   timeLimit(s: State, row: number): { ms: number; error: string } | undefined;
   /** Returns true if a worker must start the job at once, and must not prefetch it. */
   forbidsPrefetch(s: State, row: number): true | undefined;
+  /**
+   * Returns true while the feature reads the job's payload in commands, so that the payload must stay in memory. When that
+   * stops, the feature calls `replacePayload`.
+   */
+  needsPayload(s: State, row: number): true | undefined;
   leased(s: State, row: number): void;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
   describeLease(s: State, row: number, out: Writer, tagShift: number): void;
@@ -264,6 +269,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   created: "option",
   timeLimit: "job",
   forbidsPrefetch: "job",
+  needsPayload: "job",
   leased: "job",
   describeLease: "job",
   admitAck: "job",

@@ -11,7 +11,7 @@ import { ensure, InvariantBroken } from "./tables/invariant.js";
 import { JobState, Suspicion } from "./tables/job-table.js";
 import { NamespaceMemory } from "./tables/namespace-memory.js";
 import { listOf, listsPerQueue, priorities, type Queue } from "./tables/queues.js";
-import { referencesOfJob } from "./values.js";
+import { checkValues, referencesOfJob } from "./values.js";
 
 /** Checks that lists, counters, timers, indexes and texts agree with each other, or throws `InvariantBroken`. */
 export function checkInvariants(s: State): void {
@@ -53,6 +53,7 @@ export function checkInvariants(s: State): void {
   checkMemory(s);
 
   s.arena.check(s);
+  checkValues(s);
   checkArchive(s);
   ensure(s.deferred.length === 0, "deferred work was not run");
   s.hooks.check.each(always, s);

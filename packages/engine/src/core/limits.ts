@@ -1,6 +1,9 @@
 // Limits on the work of one command or log entry, in addition to the public `limits` of @corvo/protocol. Limits that
 // belong to one feature are in that feature. Changing a limit that affects results requires a new engine level.
 
+/** A payload, checkpoint, result or backtrace of at least this size is stored in the archive instead of in memory. */
+export const valueBytesMin = 1024;
+
 /** A tick handles at most this many timers. If more are due, the next tick follows immediately. */
 export const tickJobsMax = 1000;
 

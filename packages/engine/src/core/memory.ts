@@ -1,10 +1,13 @@
 // Accounts for the memory of unfinished jobs, and decides who may use more when it is short. The leader writes the free
 // memory into each log entry, so all replicas reject the same requests.
 
+import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { always } from "./hooks.js";
 import type { State } from "./state.js";
 import { TextKind } from "./tables/arena.js";
+import { replaceField } from "./tables/bytes.js";
+import { keepsPayloadInline, referencesOfTexts, releaseUnused, storeValue } from "./values.js";
 
 /** The memory of a job's row, including its entries in indexes and timers. */
 const rowBytes = 160;
@@ -19,13 +22,21 @@ export function countJobMemory(s: State, row: number, by: 1 | -1): void {
   s.memory.add(s.queues.of(s.jobs.queue(row)).namespace, by * bytesOfJob(s, row));
 }
 
-/** Replaces the stored enqueue request of an unfinished job. */
+/** Replaces the stored enqueue request of an unfinished job. To change its payload, use `replacePayload`. */
 export function replaceRequest(s: State, row: number, request: Uint8Array): void {
   const { arena, jobs } = s;
   countJobMemory(s, row, -1);
   arena.free(jobs.request(row));
   jobs.setRequest(row, arena.put(TextKind.request, row, request, 0, request.length));
   countJobMemory(s, row, 1);
+}
+
+/** Gives an unfinished job a payload from a request. The caller must have called `touch` on the row. */
+export function replacePayload(s: State, row: number, payload: Uint8Array): void {
+  const before = referencesOfTexts(s, row);
+  const stored = keepsPayloadInline(s, row) ? payload : storeValue(s, row, payload);
+  replaceRequest(s, row, replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.payloadJson, stored));
+  releaseUnused(s, row, before);
 }
 
 /**
@@ -88,7 +99,7 @@ function memoryFull(message: string): Refusal {
 }
 
 /** Reports whether there are namespaces other than `default`. */
-function hasOthers(s: State): boolean {
+export function hasOthers(s: State): boolean {
   const { queues } = s;
   return (
     queues.size > queues.countOf(0) ||

@@ -1,6 +1,8 @@
 // Records that belong to one job, such as the iterations of an agent. They are rows of a table whose `owner` is "job".
 // They are archived with the job, come back when it is retried, follow it to another namespace and are deleted with it.
-// Only their values survive the archive, so such a table has no columns.
+// Only their messages survive the archive, so such a table has no columns.
+//
+// To keep a large text out of memory, list its field in the table's `valueFields`, and fill it with `storeValue`.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { OwnedRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
@@ -9,6 +11,7 @@ import { tenantOfJob } from "./resolve.js";
 import type { State } from "./state.js";
 import type { AnyRow, AnyTable, Table } from "./table.js";
 import { decode, numericKey } from "./tables/bytes.js";
+import { referencesOfOwnedRecord, releaseUnused } from "./values.js";
 
 /** Marks the jobs that may have records. */
 export const hasRecordsFlag = jobFlag(15);
@@ -22,6 +25,13 @@ export function addOwnedRecord(
 ): void {
   table.add(s, namespace, numericKey(s.jobs.seq(row)), value);
   s.jobs.setFlag(row, hasRecordsFlag);
+}
+
+/** Removes one record of an unfinished job, and releases the values that only this record used. */
+export function removeOwnedRecord(s: State, table: AnyTable, row: number, record: AnyRow): void {
+  const references = referencesOfOwnedRecord(table, record);
+  record.remove();
+  releaseUnused(s, row, references);
 }
 
 /** Returns the records of an unfinished job, oldest first. */

@@ -8,6 +8,7 @@ import { Command, CommandWork, type DeferredWork } from "./command.js";
 import type { Registry } from "./feature.js";
 import type { HookLists } from "./hooks.js";
 import { Placement } from "./placement.js";
+import type { ValueReader, ValueUnreadable } from "./read-values.js";
 import { type PagedTable, pagedTablesMax } from "./table.js";
 import { Archive, type ArchiveSink } from "./tables/archive.js";
 import { ArchiveMarks } from "./tables/archive-marks.js";
@@ -37,6 +38,8 @@ import { ViewFeed } from "./view-feed.js";
 export interface EngineOptions {
   /** Receives finished jobs. */
   archive: ArchiveSink;
+  /** Reads values from the archive for responses and queries. Without it, every value counts as erased. */
+  values?: ValueReader;
   /** The bytes that the archive adds to each record. It must be the same on all replicas. */
   archiveRecordOverheadBytes: number;
   /** The archive starts a new segment when a record would exceed this size. It must be the same on all replicas. */
@@ -62,6 +65,12 @@ export interface EngineOptions {
   /** This engine's shard number. `shards` is the number of shards. By default, the engine is shard 0 of 1. */
   shard?: number;
   shards?: number;
+}
+
+/** A job that was leased, but not sent to its worker because one of its values could not be read. */
+export interface UndeliveredJob {
+  problem: ValueUnreadable;
+  fence: number;
 }
 
 /** A running snapshot, which saves a queue or a worker just before it changes. */
@@ -180,6 +189,10 @@ export class State implements TextOwners {
   readonly out = new Writer(64 * 1024);
   /** Whether anyone will read the response. If not, as on a follower, commands skip writing it. */
   needsResponse = false;
+  /** Whether a caller waits for the response. A response that is only kept for retries is written without its jobs. */
+  hasCaller = false;
+  /** The leases whose jobs were left out of a response since the last `takeUndelivered`. This is not replicated. */
+  undelivered: UndeliveredJob[] = [];
   /** The number of jobs that the current command has leased. */
   granted = 0;
   /** The sequence numbers of the leased jobs, and the range of `out` that contains them. */

@@ -1,5 +1,6 @@
-// Adds one job. The request is stored as it was received, so a new job option needs no code here: the features that
-// declare it in their `jobOptions` get the request through their hooks.
+// Adds one job. Apart from its large texts, which become values, the request is stored as it was received. A new job
+// option therefore needs no code here: the features that declare it in their `jobOptions` get the request through their
+// hooks.
 
 import { putInt32, putRaw, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
@@ -26,6 +27,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { tenantOf, unknownNamespace } from "../core/tenant.js";
+import { isStoredUnchanged, writeRequest } from "../core/values.js";
 import { finish } from "./finish.js";
 import { countEnqueued } from "./statistics.js";
 
@@ -62,6 +64,8 @@ export function enqueue(s: State, c: Command): Refusal | undefined {
 export type OnCreated = (row: number, stored: Writer) => void;
 
 const stored = new Writer(4096);
+/** The fields that features add to a new job's request. */
+const added = new Writer(256);
 
 /** Returns why a client's job does not fit in its queue or in memory. A request that adds nothing needs no room. */
 export function capacityRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
@@ -157,12 +161,15 @@ function add(
   jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault);
   jobs.setDueMs(row, dueMs);
   jobs.setExpireMs(row, expiryOf(r, Math.max(createdMs, dueMs)));
-  if (options === 0 && onCreated === undefined)
+  if (options === 0 && onCreated === undefined && isStoredUnchanged(r))
     jobs.setRequest(row, s.arena.put(TextKind.request, row, buf, r.start, r.end));
   else {
-    putRaw(stored.reset(), buf, r.start, r.end);
-    onCreated?.(row, stored);
-    hooks.created.each(options, s, row, r, queue, stored);
+    jobs.setQueue(row, queue.number);
+    added.reset();
+    onCreated?.(row, added);
+    hooks.created.each(options, s, row, r, queue, added);
+    writeRequest(stored.reset(), s, row, r, false);
+    putRaw(stored, added.buf, 0, added.pos);
     jobs.setRequest(row, s.arena.put(TextKind.request, row, stored.buf, 0, stored.pos));
   }
   s.sequences.set(seq, row);

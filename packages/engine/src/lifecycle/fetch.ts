@@ -1,9 +1,13 @@
 // Leases jobs to workers, and writes them to the response straight from their stored bytes.
+//
+// A job is leased even if one of its values turns out to be unreadable, because all replicas must have the same state.
+// It is then left out of the response and reported in `s.undelivered`, and the leader logs what happens to it.
 
 import {
   beginMessage,
   endMessage,
   putBool,
+  putBytes,
   putInt32,
   putRange,
   putText,
@@ -24,16 +28,20 @@ import { readDocument } from "../core/document.js";
 import { always, type FetchFields, type LeaseCheck } from "../core/hooks.js";
 import { fetchBytesMax, skippedJobsMax } from "../core/limits.js";
 import { assign, enter, leave } from "../core/lists.js";
+import { readValue, type ValueField, ValueUnreadable } from "../core/read-values.js";
 import { findQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { putJobIdField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, Suspicion } from "../core/tables/job-table.js";
 import { nextJobIn, type Queue } from "../core/tables/queues.js";
+import { isReference } from "../core/tables/value-reference.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameBytesFor } from "../core/tenant.js";
+import { bytesOfValues, referencesOfTexts } from "../core/values.js";
 import { mayShareWorker, postpone } from "./crash-isolation.js";
 import { startTimeLimit } from "./leases.js";
+import { noteValuesFetched } from "./read-ahead.js";
 import { countStarted } from "./statistics.js";
 
 const single = new FetchRequestReader();
@@ -56,8 +64,9 @@ export function fetch(s: State, c: Command): Refusal | undefined {
 
 /** Writes a `FetchResponse` with a leased job. */
 export function writeFetchResponse(s: State, row: number): void {
+  const start = s.out.pos;
   putBool(s.out, FetchResponseTag.found, true);
-  writeLeased(s, row, nextNumber);
+  if (!writeLeased(s, row, nextNumber)) s.out.pos = start;
 }
 
 /** Leases up to `count` jobs, queue by queue in the order of the request. */
@@ -94,12 +103,14 @@ function mayWaitInWorker(s: State, row: number, queue: Queue): boolean {
 }
 
 /**
- * Returns the size of a job's request and document. Limits use this instead of the response, which followers do not
- * write.
+ * Returns the size of a job's request and document, including their values. Limits use this instead of the response,
+ * which followers do not write.
  */
-export function textBytes({ jobs, arena }: State, row: number): number {
+export function textBytes(s: State, row: number): number {
+  const { jobs, arena } = s;
   const document = jobs.document(row);
-  return arena.length(jobs.request(row)) + (document === 0 ? 0 : arena.length(document));
+  const inMemory = arena.length(jobs.request(row)) + (document === 0 ? 0 : arena.length(document));
+  return jobs.hasValues(row) ? inMemory + bytesOfValues(referencesOfTexts(s, row)) : inMemory;
 }
 
 function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Worker | undefined): void {
@@ -159,15 +170,22 @@ function sameQueues(worker: Worker, r: FetchFields): boolean {
 
 /** Writes a leased job as a nested `FetchBatchJob`. */
 export function writeLeasedItem(s: State, row: number, tag: number): void {
+  const start = s.out.pos;
   const at = beginMessage(s.out, tag, itemBytesGuess);
-  writeLeased(s, row, 0);
+  if (!writeLeased(s, row, 0)) {
+    s.out.pos = start;
+    return;
+  }
   if (mustStartNow(s, row, s.queueOfJob(row))) putBool(s.out, FetchBatchJobTag.startNow, true);
   itemBytesGuess = endMessage(s.out, at);
 }
 let itemBytesGuess = 300;
 
-/** Writes the fields of a `FetchBatchJob`. `shift` is added to the tags that differ in `FetchResponse`. */
-function writeLeased(s: State, row: number, shift: number): void {
+/**
+ * Writes the fields of a `FetchBatchJob`. `shift` is added to the tags that differ in `FetchResponse`. Returns false if a
+ * value cannot be read, and the caller must then discard what was written.
+ */
+function writeLeased(s: State, row: number, shift: number): boolean {
   const { jobs, arena, out: w } = s;
   const address = jobs.request(row);
   const memory = arena.memory(address);
@@ -178,14 +196,22 @@ function writeLeased(s: State, row: number, shift: number): void {
   const name = nameBytesFor(s.tenant, queue);
   putRange(w, FetchBatchJobTag.queue + shift, name, 0, name.length);
   const r = request.read(memory, start, end);
-  if (r.payloadJsonEnd === r.payloadJsonStart) putText(w, FetchBatchJobTag.payloadJson + shift, "{}");
-  else putRange(w, FetchBatchJobTag.payloadJson + shift, memory, r.payloadJsonStart, r.payloadJsonEnd);
+  if (jobs.hasValues(row)) noteValuesFetched(s, queue);
+  const payloadTag = FetchBatchJobTag.payloadJson + shift;
+  if (r.payloadJsonEnd === r.payloadJsonStart) putText(w, payloadTag, "{}");
+  else if (!putStored(s, row, "payload", payloadTag, memory, r.payloadJsonStart, r.payloadJsonEnd)) return false;
   putUint32(w, FetchBatchJobTag.attempt + shift, jobs.attempt(row));
   if (jobs.maxRetries(row) !== 0) putInt32(w, FetchBatchJobTag.maxRetries + shift, jobs.maxRetries(row));
   putUint32(w, FetchBatchJobTag.leaseDuration + shift, jobs.leaseMs(row) / 1000);
-  const hasCheckpoint = jobs.document(row) !== 0 && writeDocumentFields(s, row, shift);
-  if (!hasCheckpoint && r.checkpointJsonEnd > r.checkpointJsonStart)
-    putRange(w, FetchBatchJobTag.checkpointJson + shift, memory, r.checkpointJsonStart, r.checkpointJsonEnd);
+  const d = jobs.document(row) === 0 ? undefined : readDocument(s, row);
+  if (d !== undefined) {
+    if (d.revisionNoteEnd > 0)
+      putRange(w, FetchBatchJobTag.revisionNote, d.buf, d.revisionNoteStart, d.revisionNoteEnd);
+    if (d.releases !== 0) putUint32(w, FetchBatchJobTag.releases, d.releases);
+  }
+  if (d !== undefined && d.checkpointJsonEnd !== 0) {
+    if (!putCheckpoint(s, row, shift, d)) return false;
+  } else if (r.checkpointJsonEnd > r.checkpointJsonStart && !putCheckpoint(s, row, shift, r)) return false;
   if (r.tagsJsonEnd > r.tagsJsonStart)
     putRange(w, FetchBatchJobTag.tagsJson + shift, memory, r.tagsJsonStart, r.tagsJsonEnd);
   if (r.traceparentEnd > r.traceparentStart)
@@ -194,16 +220,39 @@ function writeLeased(s: State, row: number, shift: number): void {
   if (r.timeLimitMs > 0) putUint64(w, FetchBatchJobTag.timeLimitMs, r.timeLimitMs);
   if (jobs.flags(row) !== 0) s.hooks.describeLease.each(jobs.flags(row), s, row, w, shift);
   putUint64(w, FetchBatchJobTag.fence, jobs.fence(row));
+  return true;
 }
 
-/** Writes the revision note, the number of releases and the stored checkpoint. Returns whether there is a checkpoint. */
-function writeDocumentFields(s: State, row: number, shift: number): boolean {
-  const d = readDocument(s, row);
-  if (d.revisionNoteEnd > 0)
-    putRange(s.out, FetchBatchJobTag.revisionNote, d.buf, d.revisionNoteStart, d.revisionNoteEnd);
-  if (d.releases !== 0) putUint32(s.out, FetchBatchJobTag.releases, d.releases);
-  if (d.checkpointJsonEnd === 0) return false;
-  putRange(s.out, FetchBatchJobTag.checkpointJson + shift, d.buf, d.checkpointJsonStart, d.checkpointJsonEnd);
+function putCheckpoint(
+  s: State,
+  row: number,
+  shift: number,
+  from: Pick<EnqueueRequestReader, "buf" | "checkpointJsonStart" | "checkpointJsonEnd">,
+): boolean {
+  const tag = FetchBatchJobTag.checkpointJson + shift;
+  return putStored(s, row, "checkpoint", tag, from.buf, from.checkpointJsonStart, from.checkpointJsonEnd);
+}
+
+/** Writes a stored text to the response, or the value that it refers to. Returns false if the value cannot be read. */
+function putStored(
+  s: State,
+  row: number,
+  field: ValueField,
+  tag: number,
+  buf: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
+  if (!isReference(buf, start, end)) {
+    putRange(s.out, tag, buf, start, end);
+    return true;
+  }
+  const value = readValue(s, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, field, buf, start);
+  if (value instanceof ValueUnreadable) {
+    s.undelivered.push({ problem: value, fence: s.jobs.fence(row) });
+    return false;
+  }
+  putBytes(s.out, tag, value);
   return true;
 }
 
@@ -250,7 +299,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
       lease(s, row, queue, leaseMs, worker);
       grants.seqs[s.granted++] = s.jobs.seq(row);
       work.leasedBytes += textBytes(s, row);
-      if (s.needsResponse) write(row);
+      if (s.hasCaller) write(row);
       grants.end = s.out.pos;
     }
   }

@@ -14,6 +14,8 @@ import { EventType } from "../core/tables/event-types.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import type { ValueReference } from "../core/tables/value-reference.js";
+import { bytesOfValues, referencesOfJob, referencesOfRecord, releaseValues } from "../core/values.js";
 import { revokeLease } from "./leases.js";
 import { countEnded } from "./statistics.js";
 
@@ -39,6 +41,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   const queue = leave(s, row);
   countEnded(s, row, queue, state);
   const seq = jobs.seq(row);
+  const valuesBefore = referencesOfJob(s, row);
   w.reset();
   putJob(w, s, row, state, queue.nameBytes, change);
   putNumber(w, ArchivedJobTag.endedIndex, s.appliedIndex);
@@ -46,7 +49,9 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
     const records = detachRecords(s, row);
     encodeArchivedJob(w, { jobFlags: flags, records });
   }
-  const place = s.archive.append(seq, w.view(), s.logTimeMs, queue, state);
+  const record = w.view();
+  const values = jobs.hasValues(row) ? handOverValues(s, row, valuesBefore, record) : undefined;
+  const place = s.archive.append(seq, record, s.logTimeMs, queue, state, values);
   s.work.archivedBytes += w.pos;
   if (jobs.revived(row)) markAsCurrent(s, seq, queue, state, place);
   s.hash.mix(state, seq, s.logTimeMs);
@@ -54,6 +59,20 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   if (flags !== 0) s.hooks.jobArchived.each(flags, s, row, state, place);
   freeJob(s, row);
   return queue;
+}
+
+/** Returns the values that pass from a job's row to its archive record, and releases those that its last edit replaced. */
+function handOverValues(
+  s: State,
+  row: number,
+  before: readonly ValueReference[],
+  record: Uint8Array,
+): readonly ValueReference[] {
+  const values = referencesOfRecord(s, record);
+  releaseValues(s, row, before, values);
+  s.jobs.setHasValues(row, false);
+  s.work.archivedBytes += bytesOfValues(values);
+  return values;
 }
 
 /** Marks the record that was just appended as the current one of a job that has older records. */
@@ -88,7 +107,7 @@ function putJob(
   putRange(w, ArchivedJobTag.request, arena.memory(request), start, start + arena.length(request));
   if (jobs.document(row) !== 0 || change?.any) {
     const at = beginMessage(w, ArchivedJobTag.document);
-    writeDocument(w, s, row, change);
+    writeDocument(w, s, row, change, "archive");
     endMessage(w, at);
   }
   if (jobs.attempt(row) !== 0) putNumber(w, ArchivedJobTag.attempt, jobs.attempt(row));
@@ -104,10 +123,11 @@ function putJob(
   if (jobs.fence(row) !== 0) putNumber(w, ArchivedJobTag.fence, jobs.fence(row));
 }
 
-/** Frees a job's row and texts. The job must have left its list. */
+/** Frees a job's row, texts and values. The job must have left its list. */
 export function freeJob(s: State, row: number): void {
   const { jobs, arena } = s;
   const flags = jobs.flags(row);
+  if (jobs.hasValues(row)) releaseValues(s, row, referencesOfJob(s, row));
   if (flags !== 0) {
     detachRecords(s, row);
     s.hooks.jobRemoved.each(flags, s, row);

@@ -21,6 +21,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import type { ValueReference } from "../core/tables/value-reference.js";
 import { tenantOf } from "../core/tenant.js";
+import { bytesOfValues, referencesOfRecord, writeRequest } from "../core/values.js";
 import { expiryOf, priorityOf } from "./enqueue.js";
 import { markAsCurrent } from "./finish.js";
 
@@ -47,9 +48,13 @@ function queueOfRecord(s: State): Queue {
   return findQueueByFullName(s, archivedJob.buf, archivedJob.queueStart, archivedJob.queueEnd)!;
 }
 
-/** Invalidates the record of `archivedJob`. Its `values` then count as those of an unfinished job of its queue. */
-export function voidRecord(s: State, c: Command, values?: readonly ValueReference[]): Queue {
-  const { seq, state, start, end } = archivedJob;
+/**
+ * Invalidates the record of `archivedJob`. Its values then count as those of an unfinished job of its queue, so the caller
+ * must keep, move or release them.
+ */
+export function voidRecord(s: State, c: Command): { queue: Queue; values: readonly ValueReference[] } {
+  const { buf, seq, state, start, end } = archivedJob;
+  const values = referencesOfRecord(s, buf.subarray(start, end));
   const queue = queueOfRecord(s);
   const cohort = findCohort(queue.cohorts[finishedIndex(state)], c.segment, c.offset)!;
   s.touchQueue(queue);
@@ -59,7 +64,7 @@ export function voidRecord(s: State, c: Command, values?: readonly ValueReferenc
   if (mark !== -1) s.marks.remove(mark);
   s.archive.uncount(queue, cohort, end - start, values);
   s.hash.mix(Hashed.recordVoided, seq, state);
-  return queue;
+  return { queue, values };
 }
 
 /**
@@ -70,16 +75,11 @@ export function revive(s: State, c: Command): Queue {
   const { jobs, arena } = s;
   const r = archivedJob;
   const q = request.read(r.buf, r.requestStart, r.requestEnd);
-  const change = edit.clear(r.buf);
-  change.clearHold = true;
-  if (r.documentEnd > r.documentStart) {
-    const facts = factsIn(new JobDocumentReader().read(r.buf, r.documentStart, r.documentEnd));
-    change.facts = { ...facts, attemptsBefore: 0, attemptDeadlineMs: 0, budgetHold: 0 };
-  }
-  w.reset();
-  if (r.documentEnd > r.documentStart) writeEdited(w, r.buf, r.documentStart, r.documentEnd, change);
-  const queue = voidRecord(s, c);
+  const { queue, values } = voidRecord(s, c);
   const row = jobs.add(r.seq);
+  jobs.setQueue(row, queue.number);
+  jobs.setHasValues(row, values.length > 0);
+  s.work.archivedBytes += bytesOfValues(values);
   jobs.setCreatedMs(row, r.createdMs);
   jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
   jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
@@ -88,8 +88,16 @@ export function revive(s: State, c: Command): Queue {
   jobs.setFence(row, r.fence);
   jobs.setRevived(row);
 
-  jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));
-  if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
+  writeRequest(w.reset(), s, row, q, true);
+  jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
+  if (r.documentEnd > r.documentStart) {
+    const document = new JobDocumentReader().read(r.buf, r.documentStart, r.documentEnd);
+    const change = edit.clear(r.buf);
+    change.clearHold = true;
+    change.facts = { ...factsIn(document), attemptsBefore: 0, attemptDeadlineMs: 0, budgetHold: 0 };
+    writeEdited(w.reset(), s, row, document, change, "memory");
+    if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
+  }
   s.sequences.set(r.seq, row);
   attachRecords(s, row, queue.namespace, recordsIn(r));
   const { tenant } = s;
@@ -103,12 +111,12 @@ export function revive(s: State, c: Command): Queue {
 
 /** Moves a finished job to another queue by writing a new record. */
 export function rearchive(s: State, c: Command, target: Queue): void {
-  voidRecord(s, c);
-
+  const { queue, values } = voidRecord(s, c);
+  s.archive.moveValues(queue, target, values);
   const r = archivedJob;
   const state = r.state as FinishedState;
   const moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
-  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state));
+  markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state, values));
   s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
 }
 

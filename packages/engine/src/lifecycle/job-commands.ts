@@ -15,7 +15,7 @@ import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { assign, enter, leave, releaseHeld } from "../core/lists.js";
-import { countJobMemory, replaceRequest } from "../core/memory.js";
+import { countJobMemory, replacePayload, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
@@ -32,6 +32,7 @@ import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import { referencesOfJob } from "../core/values.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
 import { addTombstone, announceEnd, cancelJob, finish, freeJob } from "./finish.js";
 import {
@@ -288,7 +289,7 @@ function revise(s: State, row: number, r: RejectJobRequestReader): void {
   facts.attemptsBefore = jobs.attempt(row);
   changeDocument(s, row, change);
   if (r.payloadJsonEnd > r.payloadJsonStart)
-    replaceRequestField(s, row, EnqueueRequestTag.payloadJson, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
+    replacePayload(s, row, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
   s.hooks.revised.each(jobs.flags(row), s, row);
   s.emitJobEvent(EventType.revised, row, releaseHeld(s, row));
   s.events.setReason(r.buf, r.noteStart, r.noteEnd);
@@ -326,6 +327,7 @@ function move(s: State, c: Command): Refusal | undefined {
   } else {
     const flags = s.jobs.flags(row);
     const from = leave(s, row);
+    s.archive.moveValues(from, target, referencesOfJob(s, row));
     const records = from.namespace === target.namespace ? [] : detachRecords(s, row);
     countJobMemory(s, row, -1);
     s.hooks.moving.each(flags, s, row, target);
@@ -357,7 +359,12 @@ function changePriority(s: State, c: Command): Refusal | undefined {
   }
   const queue = leave(s, row);
   s.jobs.setPriority(row, priority);
-  replaceRequestField(s, row, EnqueueRequestTag.priority, priorityName(priority));
+  // The stored request changes too, so that the archive and later retries get the new priority.
+  replaceRequest(
+    s,
+    row,
+    replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.priority, priorityName(priority)),
+  );
   enter(s, row, queue, state);
   s.hash.mix(Hashed.priority, s.jobs.seq(row), priority);
   s.emitJobEvent(EventType.priorityChanged, row, queue);
@@ -372,7 +379,8 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
   if (row < 0) {
-    const queue = voidRecord(s, c);
+    const { queue, values } = voidRecord(s, c);
+    for (const value of values) s.archive.releaseValue(queue, value);
     s.hooks.finishedJobDeleted.each(always, s, archivedJob);
     addTombstone(s, archivedJob.seq);
     s.feed?.deleted(archivedJob.seq);
@@ -389,9 +397,4 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
   }
   if (s.needsResponse) respondWithStatus(s.out, "deleted");
   return undefined;
-}
-
-/** Changes the stored request, so that the archive and later retries get the new value too. */
-function replaceRequestField(s: State, row: number, tag: number, value: string | Uint8Array): void {
-  replaceRequest(s, row, replaceField(s.arena.view(s.jobs.request(row)), tag, value));
 }

@@ -12,6 +12,7 @@ import { formatJobId, jobOptionsToJson, limits, shortCopy } from "@corvo/protoco
 import { readDocument } from "../core/document.js";
 import { timesParked } from "../core/lists.js";
 import { usdOf } from "../core/money.js";
+import { copyBytes, damagedJobPrefix, LazyValues, type ValueRange } from "../core/read-values.js";
 import { canAccess, findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
@@ -38,6 +39,10 @@ export interface FailureRecord {
 /**
  * Everything that is known about a job. Times are Unix milliseconds, and JSON values are UTF-8 bytes. A value that is
  * not set is 0 or empty.
+ *
+ * A large `payload`, `checkpoint`, `result` or `backtrace` is read from the archive when you first use it, which throws if
+ * it is damaged. Use it before you wait for anything else, because it can be erased once the job has changed. Spreading
+ * the record reads all of them.
  */
 export interface JobRecord {
   id: string;
@@ -45,8 +50,10 @@ export interface JobRecord {
   queue: string;
   /** A value of `JobState`. */
   state: number;
-  /** The stored `EnqueueRequest`, which has all options of the job. */
+  /** The stored `EnqueueRequest`, which has all options of the job. Its payload and checkpoint may be references. */
   request: Uint8Array;
+  /** The job's texts that are in the archive. Warm them before you use them, so that the main thread does not wait. */
+  values: readonly ValueRange[];
   payload: Uint8Array;
   priority: number;
   attempt: number;
@@ -136,7 +143,8 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   const queue = s.queues.of(jobs.queue(row));
   const shown = { s, tenant, home: queue.namespace };
   const record = recordOf(shown, jobs.seq(row), jobs.createdMs(row), state, arena.view(jobs.request(row)).slice());
-  if (jobs.document(row) !== 0) addDocument(record, arena.view(jobs.document(row)).slice());
+  const document = jobs.document(row) === 0 ? noBytes : arena.view(jobs.document(row)).slice();
+  addTexts(s, record, document);
   record.queue = nameFor(tenant, queue);
   record.attempt = jobs.attempt(row);
   record.startedMs = jobs.startedMs(row);
@@ -195,7 +203,7 @@ function recordIn(s: State, tenant: Tenant, queue: Queue, bytes: Uint8Array): Jo
   const r = archived;
   const shown = { s, tenant, home: queue.namespace };
   const record = recordOf(shown, r.seq, r.createdMs, r.state, bytes.slice(r.requestStart, r.requestEnd));
-  if (r.documentEnd > r.documentStart) addDocument(record, bytes.slice(r.documentStart, r.documentEnd));
+  addTexts(s, record, bytes.slice(r.documentStart, r.documentEnd));
   record.queue = nameFor(tenant, queue);
   record.attempt = r.attempt;
   record.startedMs = r.startedMs;
@@ -227,6 +235,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     queue: "",
     state,
     request: source,
+    values: [],
     payload:
       r.payloadJsonEnd > r.payloadJsonStart ? source.subarray(r.payloadJsonStart, r.payloadJsonEnd) : emptyObject,
     priority: priorityOf(source, r.priorityStart, r.priorityEnd),
@@ -324,8 +333,19 @@ const document = new JobDocumentReader();
 const failure = new JobFailureReader();
 const artifact = new JobArtifactReader();
 
-/** Adds the content of a job's document to its record. */
-function addDocument(record: JobRecord, source: Uint8Array): void {
+/** Adds a job's document to its record, and replaces the record's references with their values. */
+function addTexts(s: State, record: JobRecord, source: Uint8Array): void {
+  const values = new LazyValues(s, record);
+  if (source.length > 0) addDocument(record, source, values);
+  values.resolve(record, "payload", record.payload, copyBytes);
+  values.resolve(record, "checkpoint", record.checkpoint, copyBytes);
+  values.resolve(record, "result", record.result, copyBytes);
+  // A job that has failed because of the damage stays readable, so that people can see its error.
+  values.toleratesDamage = record.failures.at(-1)?.error.startsWith(damagedJobPrefix) === true;
+  record.values = values.ranges;
+}
+
+function addDocument(record: JobRecord, source: Uint8Array, values: LazyValues): void {
   const d = document.read(source, 0, source.length);
   if (d.checkpointJsonEnd > 0) record.checkpoint = source.subarray(d.checkpointJsonStart, d.checkpointJsonEnd);
   record.progress = source.subarray(d.progressJsonStart, d.progressJsonEnd);
@@ -349,7 +369,7 @@ function addDocument(record: JobRecord, source: Uint8Array): void {
   record.failuresTotal = d.failuresTotal;
   for (let i = 0; i < d.failuresCount; i++) {
     const f = failure.read(source, d.failuresStart[i], d.failuresEnd[i]);
-    record.failures.push({
+    const one = {
       attempt: f.attempt,
       error: textOf(source, f.errorStart, f.errorEnd),
       backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
@@ -357,7 +377,9 @@ function addDocument(record: JobRecord, source: Uint8Array): void {
       workerId: textOf(source, f.workerIdStart, f.workerIdEnd),
       workerVersion: textOf(source, f.workerVersionStart, f.workerVersionEnd),
       startedMs: f.startedAtMs,
-    });
+    };
+    values.resolve(one, "backtrace", source.subarray(f.backtraceStart, f.backtraceEnd), textOf);
+    record.failures.push(one);
   }
 }
 
@@ -369,7 +391,7 @@ export type LeaseRecord = Pick<
 
 /**
  * The part of a job that producers and workers need. Its bytes can share a buffer with other data, so do not keep it
- * for long.
+ * for long. A large payload is read when you first use it, as in `JobRecord`.
  */
 export type JobBrief = LeaseRecord &
   Pick<
@@ -405,7 +427,7 @@ export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
   const r = s.readRequest(row, request);
   const state = jobs.state(row);
   const isActive = state === JobState.active;
-  return {
+  const brief = {
     id: formatJobId(jobs.createdMs(row), jobs.seq(row)),
     queue: nameFor(tenant, s.queues.of(jobs.queue(row))),
     state,
@@ -424,6 +446,14 @@ export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
     failedMs: jobs.failedMs(row),
     leaseExpiresMs: isActive ? jobs.dueMs(row) + s.pausedMs : 0,
   };
+  if (jobs.hasValues(row))
+    new LazyValues(s, { seq: jobs.seq(row), createdMs: brief.createdMs }).resolve(
+      brief,
+      "payload",
+      brief.payload,
+      copyBytes,
+    );
+  return brief;
 }
 
 /** Caches the workers' IDs, because decoding one takes longer than building the rest of a `JobBrief`. */

@@ -7,10 +7,11 @@ import { staleLookup } from "../core/command.js";
 import { contentDigest } from "../core/digest.js";
 import { readDocument } from "../core/document.js";
 import { checkInvariants, examine } from "../core/invariants.js";
-import { memoryRefusal } from "../core/memory.js";
+import { hasOthers, memoryRefusal } from "../core/memory.js";
+import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
 import { canAccess, findJob, findQueueOf, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
-import type { State } from "../core/state.js";
+import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
 import type { CountRecord } from "../core/tables/counters.js";
@@ -28,10 +29,11 @@ import {
   unknownNamespace,
   writtenNameFor,
 } from "../core/tenant.js";
-import { referencesOfJob, referencesOfRecord } from "../core/values.js";
+import { hasValueAt, referencesOfJob, referencesOfRecord } from "../core/values.js";
 import type { ViewFeed } from "../core/view-feed.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
+import { takeValuesAhead } from "./read-ahead.js";
 import {
   archivedQueue,
   archivedRecord,
@@ -101,6 +103,21 @@ export class JobReads {
    */
   memoryOf(namespace: string): number {
     return this.state.memory.of(findNamespace(this.state, encodeUtf8(namespace)));
+  }
+
+  /**
+   * Returns the namespaces whose values and finished jobs take more of the disk than is free, with their bytes. If `default`
+   * is the only namespace, it may use the whole disk.
+   */
+  namespacesAboveDiskShare(freeBytes: number): Map<string, number> {
+    const { state: s } = this;
+    const used = new Map<string, number>();
+    if (s.archive.unfinishedBytes + s.archive.finishedBytes <= freeBytes || !hasOthers(s)) return used;
+    for (const { namespace, unfinishedBytes, finishedBytes } of s.queues.bySerial.values()) {
+      const name = s.namespaceNames[namespace];
+      used.set(name, (used.get(name) ?? 0) + unfinishedBytes + finishedBytes);
+    }
+    return new Map([...used].filter(([, bytes]) => bytes > freeBytes));
   }
 
   /** Returns `memoryOf` for each namespace that uses memory. */
@@ -254,6 +271,18 @@ export class JobReads {
     return workers;
   }
 
+  /** Returns the jobs that were leased since the last call, but left out of the response because of an unreadable value. */
+  takeUndelivered(): readonly UndeliveredJob[] {
+    const { undelivered } = this.state;
+    if (undelivered.length > 0) this.state.undelivered = [];
+    return undelivered;
+  }
+
+  /** Returns values that fetches are about to read, so that the node can load them in the background. */
+  takeValuesAhead(): ValueRange[] {
+    return takeValuesAhead(this.state);
+  }
+
   /** Returns the queues that have gone from empty to having a pending job since the last call. */
   takeRefilled(): string[] {
     const { refilled } = this.state;
@@ -367,11 +396,17 @@ export class JobReads {
   }
 
   /** Reports whether the unfinished job with this sequence number refers to the value at this place. */
-  isValueOfLiveJob(seq: number, { segment, offset }: ArchivePlace): boolean {
+  isValueOfLiveJob(seq: number, place: ArchivePlace): boolean {
     const row = liveJobRow(this.state, seq);
-    return (
-      row !== -1 && referencesOfJob(this.state, row).some((one) => one.segment === segment && one.offset === offset)
-    );
+    return row !== -1 && hasValueAt(this.state, row, place);
+  }
+
+  /** Yields the values of all unfinished jobs. Apply no entries until the loop has ended. */
+  *liveValues(): Iterable<{ seq: number; reference: ValueReference }> {
+    const s = this.state;
+    for (let row = 0; row < s.jobs.rows; row++)
+      if (s.jobs.state(row) !== 0)
+        for (const reference of referencesOfJob(s, row)) yield { seq: s.jobs.seq(row), reference };
   }
 
   /** Returns the values to which an archive record refers, whether or not the record is current. */

@@ -60,7 +60,7 @@ export class RequestKeys {
       response.length,
       s.logTimeMs,
     );
-    s.hash.mix(Hashed.answerKept, s.appliedIndex, s.out.pos);
+    s.hash.mix(Hashed.answerKept, s.appliedIndex, response.length);
   }
 }
 

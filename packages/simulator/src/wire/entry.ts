@@ -32,11 +32,12 @@ export interface ArchivedFact {
   offset?: number;
 }
 
-/** Attaches to a command the archive records of its job and of that job's dependencies. */
+/** Attaches to a command the archive records of its job and of that job's dependencies, and the values that it copies. */
 export function withArchivedJob(
   command: WireCommand,
   found: ArchivedFact | undefined,
   dependencies: readonly ArchivedFact[],
+  values: readonly { reference: Uint8Array; content: Uint8Array }[] = [],
 ): WireCommand {
   const others = dependencies.map((fact) => ({
     ...(fact.bytes && decodePlain(ArchivedJobSchema, fact.bytes)),
@@ -47,6 +48,7 @@ export function withArchivedJob(
     request: command.body,
     archivedJob: found?.bytes,
     others,
+    values,
   });
   return { ...command, flags: command.flags | commandFlags.finishedJob, body };
 }

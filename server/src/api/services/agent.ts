@@ -9,7 +9,7 @@ import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { commands } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
-import { jobNotFound, readFinished } from "../../rpc/find-job.js";
+import { jobNotFound, readFinished, withWarmValues } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
@@ -19,7 +19,11 @@ export const agentService = (deps: ServiceDeps): Handlers<typeof AgentService> =
   const changes = commands(deps, AgentService);
   return {
     async listIterations({ jobId }, context) {
-      const found = await iterationsOf(deps, callOf(context), jobId);
+      const found = await withWarmValues(
+        deps,
+        () => iterationsOf(deps, callOf(context), jobId),
+        (all) => all?.flatMap(({ values }) => values) ?? [],
+      );
       if (!found) throw jobNotFound(jobId);
       return { iterations: found.map((one) => toMessage(IterationSchema, { ...one, jobId })) };
     },

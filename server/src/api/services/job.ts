@@ -5,9 +5,9 @@ import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
 import { type Job, JobErrorSchema, JobSchema, type JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { errorCause, errorWords, firstLine, limits, toMessage } from "@corvo/protocol";
-import { type Call, rejected } from "@corvo/transport";
+import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
-import { findJob, jobNotFound } from "../../rpc/find-job.js";
+import { findWholeJob, jobNotFound } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { longRead } from "../interceptors/read-turns.js";
@@ -17,7 +17,7 @@ import type { ServiceDeps } from "./deps.js";
 export const jobService = (deps: ServiceDeps): Handlers<typeof JobService> => ({
   async getJob({ jobId }, context) {
     const call = callOf(context);
-    const record = await findJob(deps, call, jobId);
+    const record = await findWholeJob(deps, call, jobId);
     if (!record) throw jobNotFound(jobId);
     return { job: await fullJob(deps, call, record) };
   },
@@ -31,7 +31,7 @@ async function jobsWithIds(deps: ServiceDeps, call: Call, jobIds: readonly strin
   const jobs: Job[] = [];
   let bytes = 0;
   for (const id of jobIds) {
-    const record = await findJob(deps, call, id);
+    const record = await findWholeJob(deps, call, id);
     if (record === undefined) continue;
     bytes += textBytes(record);
     if (bytes > limits.messageBytesMax)
@@ -76,8 +76,9 @@ const flowOption = shownOptions.filter(({ name }) => name === "flow");
 export function jobSummary(record: JobRecord): JobSummary {
   const lastError = record.failures.at(-1)?.error;
   const isHeld = record.state === JobState.HELD;
-  return toMessage(JobSummarySchema, {
-    ...record,
+  // Spreading the record would read a checkpoint and a result that the summary does not have.
+  const summary = Object.assign(Object.create(record) as JobRecord, {
+    payloadJson: listedPayload(record),
     errorGroup: lastError === undefined ? "" : errorCause(record.queue, errorWords(lastError)),
     lastError: firstLine((lastError ?? "").slice(0, lastErrorCharsMax)),
     holdReason: isHeld ? record.holdReason : "",
@@ -86,4 +87,15 @@ export function jobSummary(record: JobRecord): JobSummary {
     flow: readOptions(record.request, flowOption).flow,
     why: undefined,
   });
+  return toMessage(JobSummarySchema, summary);
+}
+
+/** A list leaves out a payload that cannot be read, so that it can still show the other jobs. `GetJob` has the error. */
+function listedPayload(record: JobRecord): Uint8Array | string {
+  try {
+    return record.payload;
+  } catch (cause) {
+    if (cause instanceof RpcError) return "";
+    throw cause;
+  }
 }

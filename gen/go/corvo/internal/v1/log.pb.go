@@ -596,16 +596,17 @@ func (x *StateHashCommand) GetHashHigh() uint32 {
 	return 0
 }
 
-// Deletes finished jobs that ended before a time, by whole archive segments.
+// Deletes finished jobs. It deletes whole cohorts, so a job stays until the newest job of its cohort is old enough.
 type PurgeCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unix milliseconds.
+	// Deletes the jobs, batches and chains that ended before this time, whatever their retention. Unix milliseconds.
 	EndedBeforeMs uint64 `protobuf:"varint,1,opt,name=ended_before_ms,json=endedBeforeMs,proto3" json:"ended_before_ms,omitempty"`
-	// From now on, a segment takes only the jobs that finish within one period of this length, so that newer jobs cannot keep
-	// older ones from expiring. 0 leaves the period as it is.
-	SegmentSpanMs uint64 `protobuf:"varint,2,opt,name=segment_span_ms,json=segmentSpanMs,proto3" json:"segment_span_ms,omitempty"`
-	// Also drops the oldest segments if all their jobs have been deleted, however new they are.
-	DropsDeleted  bool `protobuf:"varint,3,opt,name=drops_deleted,json=dropsDeleted,proto3" json:"drops_deleted,omitempty"`
+	// Stores the server's settings, and deletes the jobs that are beyond them or beyond the settings of their queue.
+	Retention *ServerRetention `protobuf:"bytes,2,opt,name=retention,proto3" json:"retention,omitempty"`
+	// Deletes the batches and chains that ended before this time. Unix milliseconds.
+	ForgetBeforeMs uint64 `protobuf:"varint,3,opt,name=forget_before_ms,json=forgetBeforeMs,proto3" json:"forget_before_ms,omitempty"`
+	// Asks every node to erase from its files everything that has been deleted so far.
+	Erase         bool `protobuf:"varint,4,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -647,18 +648,107 @@ func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
 	return 0
 }
 
-func (x *PurgeCommand) GetSegmentSpanMs() uint64 {
+func (x *PurgeCommand) GetRetention() *ServerRetention {
 	if x != nil {
-		return x.SegmentSpanMs
+		return x.Retention
+	}
+	return nil
+}
+
+func (x *PurgeCommand) GetForgetBeforeMs() uint64 {
+	if x != nil {
+		return x.ForgetBeforeMs
 	}
 	return 0
 }
 
-func (x *PurgeCommand) GetDropsDeleted() bool {
+func (x *PurgeCommand) GetErase() bool {
 	if x != nil {
-		return x.DropsDeleted
+		return x.Erase
 	}
 	return false
+}
+
+// The leader's retention flags.
+type ServerRetention struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long completed jobs are kept by default.
+	CompletedMs uint64 `protobuf:"varint,1,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"`
+	// How long dead jobs are kept by default.
+	DeadMs uint64 `protobuf:"varint,2,opt,name=dead_ms,json=deadMs,proto3" json:"dead_ms,omitempty"`
+	// How long cancelled jobs are kept by default.
+	CancelledMs uint64 `protobuf:"varint,3,opt,name=cancelled_ms,json=cancelledMs,proto3" json:"cancelled_ms,omitempty"`
+	// The most space that the finished jobs of all shards may use, or 0 for no limit.
+	MaxBytes uint64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	// The part of `max_bytes` that this shard may use now.
+	ShardMaxBytes uint64 `protobuf:"varint,5,opt,name=shard_max_bytes,json=shardMaxBytes,proto3" json:"shard_max_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerRetention) Reset() {
+	*x = ServerRetention{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerRetention) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerRetention) ProtoMessage() {}
+
+func (x *ServerRetention) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerRetention.ProtoReflect.Descriptor instead.
+func (*ServerRetention) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ServerRetention) GetCompletedMs() uint64 {
+	if x != nil {
+		return x.CompletedMs
+	}
+	return 0
+}
+
+func (x *ServerRetention) GetDeadMs() uint64 {
+	if x != nil {
+		return x.DeadMs
+	}
+	return 0
+}
+
+func (x *ServerRetention) GetCancelledMs() uint64 {
+	if x != nil {
+		return x.CancelledMs
+	}
+	return 0
+}
+
+func (x *ServerRetention) GetMaxBytes() uint64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *ServerRetention) GetShardMaxBytes() uint64 {
+	if x != nil {
+		return x.ShardMaxBytes
+	}
+	return 0
 }
 
 // The finished jobs that a PurgeCommand has deleted.
@@ -676,7 +766,7 @@ type PurgeResult struct {
 
 func (x *PurgeResult) Reset() {
 	*x = PurgeResult{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +778,7 @@ func (x *PurgeResult) String() string {
 func (*PurgeResult) ProtoMessage() {}
 
 func (x *PurgeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +791,7 @@ func (x *PurgeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResult.ProtoReflect.Descriptor instead.
 func (*PurgeResult) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PurgeResult) GetCompleted() uint64 {
@@ -736,7 +826,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -748,7 +838,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -761,7 +851,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -782,7 +872,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +884,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +897,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -840,7 +930,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -852,7 +942,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -865,7 +955,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -930,14 +1020,16 @@ type FinishedJobCommand struct {
 	// Offset in that segment.
 	Offset uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
 	// Finished jobs on which other jobs of the request depend.
-	Others        []*FinishedJobFact `protobuf:"bytes,5,rep,name=others,proto3" json:"others,omitempty"`
+	Others []*FinishedJobFact `protobuf:"bytes,5,rep,name=others,proto3" json:"others,omitempty"`
+	// The values that the request copies from its job, which need not have finished. Only ReplayJob has them.
+	Values        []*AttachedValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -949,7 +1041,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -962,7 +1054,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1000,6 +1092,68 @@ func (x *FinishedJobCommand) GetOthers() []*FinishedJobFact {
 	return nil
 }
 
+func (x *FinishedJobCommand) GetValues() []*AttachedValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// A large payload or checkpoint that the leader has read from the archive.
+type AttachedValue struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The reference that the job stores in place of the text.
+	Reference []byte `protobuf:"bytes,1,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The text.
+	Content       []byte `protobuf:"bytes,2,opt,name=content,proto3" json:"content,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachedValue) Reset() {
+	*x = AttachedValue{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachedValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachedValue) ProtoMessage() {}
+
+func (x *AttachedValue) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachedValue.ProtoReflect.Descriptor instead.
+func (*AttachedValue) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AttachedValue) GetReference() []byte {
+	if x != nil {
+		return x.Reference
+	}
+	return nil
+}
+
+func (x *AttachedValue) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
 // What the archive contains about a job.
 type FinishedJobFact struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1021,7 +1175,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1033,7 +1187,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1046,7 +1200,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1129,11 +1283,18 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x10StateHashCommand\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
 	"\bhash_low\x18\x02 \x01(\rR\ahashLow\x12\x1b\n" +
-	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x01\n" +
+	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\xd4\x01\n" +
 	"\fPurgeCommand\x120\n" +
-	"\x0fended_before_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\rendedBeforeMs\x120\n" +
-	"\x0fsegment_span_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\rsegmentSpanMs\x12#\n" +
-	"\rdrops_deleted\x18\x03 \x01(\bR\fdropsDeleted:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
+	"\x0fended_before_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\rendedBeforeMs\x12@\n" +
+	"\tretention\x18\x02 \x01(\v2\".corvo.internal.v1.ServerRetentionR\tretention\x122\n" +
+	"\x10forget_before_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0eforgetBeforeMs\x12\x14\n" +
+	"\x05erase\x18\x04 \x01(\bR\x05erase:\x06\x9a\xb5\x18\x02\b\x01\"\xdb\x01\n" +
+	"\x0fServerRetention\x12+\n" +
+	"\fcompleted_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vcompletedMs\x12!\n" +
+	"\adead_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06deadMs\x12+\n" +
+	"\fcancelled_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vcancelledMs\x12\x1b\n" +
+	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\x12&\n" +
+	"\x0fshard_max_bytes\x18\x05 \x01(\x04R\rshardMaxBytes:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
 	"\vPurgeResult\x12\x1c\n" +
 	"\tcompleted\x18\x01 \x01(\x04R\tcompleted\x12\x12\n" +
 	"\x04dead\x18\x02 \x01(\x04R\x04dead\x12\x1c\n" +
@@ -1150,13 +1311,17 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"past_total\x18\x05 \x01(\rR\tpastTotal\x12#\n" +
 	"\buntil_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\auntilMs\x12!\n" +
-	"\anext_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06nextMs\"\xc7\x01\n" +
+	"\anext_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06nextMs\"\x81\x02\n" +
 	"\x12FinishedJobCommand\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\fR\arequest\x12!\n" +
 	"\farchived_job\x18\x02 \x01(\fR\varchivedJob\x12\x18\n" +
 	"\asegment\x18\x03 \x01(\rR\asegment\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12:\n" +
-	"\x06others\x18\x05 \x03(\v2\".corvo.internal.v1.FinishedJobFactR\x06others:\x06\x9a\xb5\x18\x02\b\x01\"\xb2\x01\n" +
+	"\x06others\x18\x05 \x03(\v2\".corvo.internal.v1.FinishedJobFactR\x06others\x128\n" +
+	"\x06values\x18\x06 \x03(\v2 .corvo.internal.v1.AttachedValueR\x06values:\x06\x9a\xb5\x18\x02\b\x01\"O\n" +
+	"\rAttachedValue\x12\x1c\n" +
+	"\treference\x18\x01 \x01(\fR\treference\x12\x18\n" +
+	"\acontent\x18\x02 \x01(\fR\acontent:\x06\x9a\xb5\x18\x02\b\x01\"\xb2\x01\n" +
 	"\x0fFinishedJobFact\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\rR\x05state\x12'\n" +
@@ -1199,7 +1364,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(InternalVerb)(0),             // 0: corvo.internal.v1.InternalVerb
 	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
@@ -1209,24 +1374,28 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
 	(*StateHashCommand)(nil),      // 6: corvo.internal.v1.StateHashCommand
 	(*PurgeCommand)(nil),          // 7: corvo.internal.v1.PurgeCommand
-	(*PurgeResult)(nil),           // 8: corvo.internal.v1.PurgeResult
-	(*ScheduleSlotsCommand)(nil),  // 9: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 10: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 11: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 12: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),       // 13: corvo.internal.v1.FinishedJobFact
+	(*ServerRetention)(nil),       // 8: corvo.internal.v1.ServerRetention
+	(*PurgeResult)(nil),           // 9: corvo.internal.v1.PurgeResult
+	(*ScheduleSlotsCommand)(nil),  // 10: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 11: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 12: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 13: corvo.internal.v1.FinishedJobCommand
+	(*AttachedValue)(nil),         // 14: corvo.internal.v1.AttachedValue
+	(*FinishedJobFact)(nil),       // 15: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	4,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
-	11, // 2: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	10, // 3: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	13, // 4: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	8,  // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
+	12, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	11, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	15, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	14, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
+	7,  // [7:7] is the sub-list for method output_type
+	7,  // [7:7] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }
@@ -1241,7 +1410,7 @@ func file_corvo_internal_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

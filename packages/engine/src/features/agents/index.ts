@@ -6,8 +6,10 @@ import {
   ArchivedJobReader,
   encodeIterationRecord,
   type IterationRecordInit,
+  IterationRecordReader,
+  JobDocumentReader,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { ArchivedJobSchema, IterationRecordSchema, JobDocumentSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { IterationRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentService, ApprovalPolicySchema, ReplayJobRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import {
   AgentConfigReader,
@@ -22,6 +24,7 @@ import {
   formatJobId,
   isRefusal,
   limits,
+  parseJobId,
   quoted,
   type Refusal,
   refuse,
@@ -30,35 +33,47 @@ import {
   trimAscii,
   Verb,
 } from "@corvo/protocol";
-import type { Command } from "../../core/command.js";
+import { type AttachedValue, badMessage, type Command, staleLookup } from "../../core/command.js";
 import {
   changeDocument,
   type DocumentEdit,
   growthRefusal,
   type JobFacts,
-  readCheckpoint,
   readDocument,
   readFacts,
+  storedCheckpoint,
 } from "../../core/document.js";
 import { command, defineFeature, jobFlag, query, rawCommand, respond } from "../../core/feature.js";
-import type { Acknowledged, Acknowledgement } from "../../core/hooks.js";
+import type { Acknowledged, Acknowledgement, JobRef } from "../../core/hooks.js";
 import { noteBytesMax } from "../../core/limits.js";
 import { assign, enter, leave } from "../../core/lists.js";
 import { hasRoomForData, textRefusal } from "../../core/memory.js";
 import { nanosOf, usdOf } from "../../core/money.js";
-import { addOwnedRecord, archivedOwnedRecords, oldestOwnedRecord, ownedRecords } from "../../core/owned-records.js";
+import {
+  addOwnedRecord,
+  archivedOwnedRecords,
+  oldestOwnedRecord,
+  ownedRecords,
+  removeOwnedRecord,
+} from "../../core/owned-records.js";
+import { copyBytes, LazyValues, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { ReasonCode } from "../../core/reasons.js";
-import { findSeq40 } from "../../core/resolve.js";
+import { findSeq40, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
+import type { ArchivePlace } from "../../core/tables/archive.js";
 import { cutText, decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState, Suspicion } from "../../core/tables/job-table.js";
+import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import type { Tenant } from "../../core/tenant.js";
+import { storeValue } from "../../core/values.js";
 import { AckOutcome, complete } from "../../lifecycle/ack.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
+import { archivedQueue } from "../../lifecycle/read-jobs.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
 import { noTokens, readUsage } from "../budgets/usage.js";
 import {
@@ -72,14 +87,21 @@ import {
 } from "./policies.js";
 
 const isAgent = jobFlag(6);
-const iterations = defineTable({ kind: 3, owner: "job", value: IterationRecordSchema });
+const iterations = defineTable({
+  kind: 3,
+  owner: "job",
+  value: IterationRecordSchema,
+  valueFields: [IterationRecordSchema.field.checkpointJson, IterationRecordSchema.field.resultJson],
+});
 const statusNames = ["", "continue", "hold", "done"];
 /** A job keeps at most this many iterations and bytes, but always the newest iteration. */
 const iterationsKeptMax = 1000;
 const iterationBytesMax = 4 * 1024 * 1024;
 const request = new EnqueueRequestReader();
 const config = new AgentConfigReader();
+const storedIteration = new IterationRecordReader();
 
+/** An iteration of a job. A large checkpoint or result is read when you first use it, as in `JobRecord`. */
 export type IterationInfo = ReturnType<typeof readIteration>;
 
 export const agents = defineFeature({
@@ -101,10 +123,15 @@ export const agents = defineFeature({
     /** Returns the iterations of a live job, oldest first, or undefined if the job is not live. */
     liveIterations(s, tenant, id: ParsedId): IterationInfo[] | undefined {
       const row = findSeq40(s, tenant, id.createdMs, id.seq40);
-      return row < 0 ? undefined : ownedRecords(s, iterations, row).map(({ bytes }) => readIteration(bytes));
+      if (row < 0) return undefined;
+      const job = { seq: s.jobs.seq(row), createdMs: id.createdMs };
+      return ownedRecords(s, iterations, row).map(({ bytes }) => readIteration(s, job, bytes));
     },
-    archivedIterations: (_s, _tenant, record: Uint8Array): IterationInfo[] =>
-      archivedOwnedRecords(iterations, new ArchivedJobReader().read(record)).map(readIteration),
+    archivedIterations(s, _tenant, record: Uint8Array): IterationInfo[] {
+      const job = new ArchivedJobReader().read(record);
+      return archivedOwnedRecords(iterations, job).map((bytes) => readIteration(s, job, bytes));
+    },
+    valuesToReplay,
   },
   hooks: {
     admit: (_s, r) => void config.read(r.buf, r.agentStart, r.agentEnd), // Throws for malformed bytes before they are stored.
@@ -201,15 +228,16 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   jobs.touch(row);
   const continues = ["continue", "hold"].includes(agentStatus(ack));
   const reason = continues ? decideHold(s, row, ack, facts) : undefined;
+  // The iteration's record and the job's document share their values.
+  if (change.checkpointEnd !== 0)
+    change.storedCheckpoint = storeValue(s, row, buf, change.checkpointStart, change.checkpointEnd);
+  if (change.resultEnd !== 0) change.storedResult = storeValue(s, row, buf, change.resultStart, change.resultEnd);
   addIteration(s, row, facts, {
     iteration,
     status: statusNames.indexOf(!continues ? "done" : reason === undefined ? "continue" : "hold"),
-    checkpointJson:
-      ack.checkpointJsonEnd > ack.checkpointJsonStart
-        ? buf.subarray(ack.checkpointJsonStart, ack.checkpointJsonEnd)
-        : readCheckpoint(s, row),
+    checkpointJson: change.storedCheckpoint ?? storedCheckpoint(s, row),
     holdReason: reason,
-    resultJson: buf.subarray(ack.resultJsonStart, ack.resultJsonEnd),
+    resultJson: change.storedResult ?? noBytes,
     usage,
   });
   const response = { holdReason: reason ?? noBytes, iteration: facts.iteration };
@@ -265,22 +293,35 @@ function addIteration(s: State, row: number, facts: JobFacts, record: IterationR
   encodeIterationRecord(w, { ...record, ...dropped, id: ++facts.iterationsTotal, atMs: s.logTimeMs });
   addOwnedRecord(s, iterations, row, w.view());
   facts.iterationsKept++;
-  facts.iterationBytes += w.pos;
+  facts.iterationBytes += iterationBytes(storedIteration.read(w.view()));
   while (
     facts.iterationsKept > 1 &&
     (!hasRoom || facts.iterationsKept > iterationsKeptMax || facts.iterationBytes > iterationBytesMax)
   ) {
     const oldest = oldestOwnedRecord(s, iterations, row)!;
-    facts.iterationBytes -= oldest.byteLength;
+    facts.iterationBytes -= iterationBytes(oldest.read(storedIteration));
     facts.iterationsKept--;
-    oldest.remove();
+    removeOwnedRecord(s, iterations, row, oldest);
   }
 }
 
-function readIteration(bytes: Uint8Array) {
+/** Returns the size of a record including its values, which is how much a reader of the iterations gets. */
+function iterationBytes(r: IterationRecordReader): number {
+  const valueBytes = (start: number, end: number): number =>
+    isReference(r.buf, start, end) ? parseReference(r.buf, start).length : 0;
+  return (
+    r.end -
+    r.start +
+    valueBytes(r.checkpointJsonStart, r.checkpointJsonEnd) +
+    valueBytes(r.resultJsonStart, r.resultJsonEnd)
+  );
+}
+
+function readIteration(s: State, job: JobRef, bytes: Uint8Array) {
   const record = decode(IterationRecordSchema, bytes);
   const { costNanos, ...usage } = readUsage(record.usage) ?? { ...noTokens, model: "", provider: "" };
-  return {
+  const values = new LazyValues(s, job);
+  const info = {
     id: record.id,
     iteration: record.iteration,
     status: statusNames[record.status] ?? "",
@@ -290,7 +331,81 @@ function readIteration(bytes: Uint8Array) {
     ...usage,
     costUsd: usdOf(costNanos),
     createdMs: Number(record.atMs),
+    values: values.ranges,
   };
+  values.resolve(info, "checkpoint", info.checkpoint, copyBytes);
+  values.resolve(info, "result", info.result, copyBytes);
+  return info;
+}
+
+/** The stored form of what a replay copies from a job. */
+interface ReplaySource {
+  job: JobRef;
+  queue: string;
+  request: Uint8Array;
+  payload: Uint8Array;
+  checkpoint: Uint8Array;
+}
+
+/** Finds what a replay starts from. `job` is the row of an unfinished job, or the record of a finished one. */
+function replaySource(s: State, job: number | ArchivedJobReader, from: number): ReplaySource | Refusal {
+  const isLive = typeof job === "number";
+  const ref = isLive
+    ? { seq: s.jobs.seq(job), createdMs: s.jobs.createdMs(job) }
+    : { seq: job.seq, createdMs: job.createdMs };
+  const id = formatJobId(ref.createdMs, ref.seq);
+  const stored = isLive ? s.arena.view(s.jobs.request(job)) : job.buf.subarray(job.requestStart, job.requestEnd);
+  const r = new EnqueueRequestReader().read(stored);
+  if (!r.hasAgent) return refuse("WRONG_STATE", `job ${id} is not an agent job`);
+  const records = isLive
+    ? ownedRecords(s, iterations, job).map(({ bytes }) => bytes)
+    : archivedOwnedRecords(iterations, job);
+  const record = records
+    .map((bytes) => decode(IterationRecordSchema, bytes))
+    .findLast(({ iteration }) => iteration === from);
+  const d = isLive ? readDocument(s, job) : new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd);
+  const { buf, checkpointJsonStart, checkpointJsonEnd } = d.checkpointJsonEnd === 0 ? r : d;
+  if (record === undefined && checkpointJsonEnd === checkpointJsonStart)
+    return refuse("WRONG_STATE", `iteration ${from} not found for job "${id}"`, { field: "from" });
+  return {
+    job: ref,
+    queue: isLive ? s.queueOfJob(job).name : textOf(job.buf, job.queueStart, job.queueEnd),
+    request: stored,
+    payload: stored.subarray(r.payloadJsonStart, r.payloadJsonEnd),
+    checkpoint: record?.checkpointJson ?? buf.subarray(checkpointJsonStart, checkpointJsonEnd),
+  };
+}
+
+/**
+ * Reads the values that a `ReplayJobRequest` copies, because the leader must attach them to the command. `found` is the
+ * job's record in the archive, if the leader has looked it up.
+ */
+function valuesToReplay(
+  s: State,
+  tenant: Tenant,
+  body: Uint8Array,
+  found?: { bytes: Uint8Array; place: ArchivePlace },
+): AttachedValue[] | ValueUnreadable {
+  let source: ReplaySource | Refusal;
+  try {
+    const { jobId, from } = decode(ReplayJobRequestSchema, body);
+    const id = parseJobId(jobId);
+    const row = id === undefined ? notFound : findSeq40(s, tenant, id.createdMs, id.seq40);
+    const isArchived = row === notLive && found !== undefined && archivedQueue(s, tenant, found.bytes, found.place);
+    if (row < 0 && !isArchived) return [];
+    source = replaySource(s, row < 0 ? new ArchivedJobReader().read(found!.bytes) : row, from);
+  } catch (cause) {
+    source = badMessage(cause);
+  }
+  if (isRefusal(source)) return []; // The command is rejected when it is applied.
+  const values: AttachedValue[] = [];
+  for (const field of ["payload", "checkpoint"] as const) {
+    if (!isReference(source[field])) continue;
+    const content = readValue(s, source.job, field, source[field]);
+    if (content instanceof ValueUnreadable) return content;
+    values.push({ reference: copyBytes(source[field]), content: copyBytes(content) });
+  }
+  return values;
 }
 
 /** Adds a new job that starts from the checkpoint of an iteration, or else from the job's latest checkpoint. */
@@ -302,26 +417,20 @@ function replay(s: State, c: Command): Refusal | undefined {
     });
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
-  if (job.state === 0) return jobNotFound(job);
-  const { row } = job;
-  const archived = row < 0 ? decode(ArchivedJobSchema, c.buf.subarray(c.recordStart, c.recordEnd)) : undefined;
-  const stored = archived?.request ?? s.arena.view(s.jobs.request(row));
-  const original = decode(EnqueueRequestSchema, stored);
-  const { payloadJson, agent } = original;
-  if (agent === undefined) return refuse("WRONG_STATE", `job ${job.id} is not an agent job`);
-  const records = archived
-    ? archivedOwnedRecords(iterations, archivedJob)
-    : ownedRecords(s, iterations, row).map(({ bytes }) => bytes);
-  const record = records.map(readIteration).findLast(({ iteration }) => iteration === from);
-  const latest = archived
-    ? textOf(decode(JobDocumentSchema, archived.document).checkpointJson) || original.checkpointJson
-    : textOf(readCheckpoint(s, row));
-  if (record === undefined && latest === "")
-    return refuse("WRONG_STATE", `iteration ${from} not found for job "${job.id}"`, { field: "from" });
-  const queue = archived ? textOf(archived.queue) : s.queueOfJob(row).name;
-  const checkpointJson = record ? textOf(record.checkpoint) : latest;
+  // The leader attaches values only for a job that exists. It has no record of a job that has finished since.
+  if (job.state === 0) return c.hasValues ? staleLookup : jobNotFound(job);
+  const source = replaySource(s, job.row < 0 ? archivedJob : job.row, from);
+  if (isRefusal(source)) return source;
+  const payloadJson = c.resolve(source.payload);
+  const checkpointJson = c.resolve(source.checkpoint);
+  if (payloadJson === undefined || checkpointJson === undefined) return staleLookup;
   const added = new EnqueueRequestReader().read(
-    encode(EnqueueRequestSchema, { ...readOptions(stored, replayedOptions), queue, payloadJson, checkpointJson }),
+    encode(EnqueueRequestSchema, {
+      ...readOptions(source.request, replayedOptions),
+      queue: source.queue,
+      payloadJson: textOf(payloadJson),
+      checkpointJson: textOf(checkpointJson),
+    }),
   );
   const inserted = capacityRefusal(s, added) ?? insert(s, added);
   if (isRefusal(inserted)) return inserted;

@@ -33,7 +33,7 @@ import {
   remove,
   sequenceTable,
 } from "./members.js";
-import { keyOf, merge, open, willMerge } from "./merging.js";
+import { close, isCollecting, keyOf, merge, open, willMerge } from "./merging.js";
 
 const request = new EnqueueRequestReader();
 const flow = new FlowReader();
@@ -68,12 +68,9 @@ export const sequences = defineFeature({
       const options = optionsOf(r);
       if (options !== undefined) append(s, row, queue, keyOf(options), options.mode);
     },
-    leased(s, row) {
-      memberOf(s, row).isOpen = false;
-    },
-    holdEnded(s, row) {
-      memberOf(s, row).isOpen = false;
-    },
+    needsPayload: (s, row) => isCollecting(memberOf(s, row)) || undefined,
+    leased: (s, row) => close(s, memberOf(s, row)),
+    holdEnded: (s, row) => close(s, memberOf(s, row)),
     holdFailedJob(s, row) {
       if (!storedOptions(s, row).holdOnFailure) return undefined;
       memberOf(s, row).hasFailed = true;
@@ -96,7 +93,7 @@ export const sequences = defineFeature({
       return refuse("WRONG_STATE", message);
     },
     moving(s, row, target) {
-      memberOf(s, row).isOpen = false;
+      close(s, memberOf(s, row));
       if (target === s.queueOfJob(row)) return; // The job keeps its place, because the order must not change.
       const { mode, hasFailed } = memberOf(s, row);
       remove(s, row);

@@ -1,22 +1,27 @@
 // The modes `replace` and `collect`, which merge a request into the last job of its sequence instead of adding a job.
 // Only an open job takes requests. A job is closed for good when it is leased, held or moved, or when it is full.
+//
+// Collecting needs the job's earlier items, and commands cannot read values. The payload of a job that collects therefore
+// stays in memory until the job is closed.
 
 import type { SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { countJsonItems, isBlank, limits } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { perCommand } from "../../core/feature.js";
+import { valueBytesMin } from "../../core/limits.js";
 import { enter, leave } from "../../core/lists.js";
-import { replaceRequest } from "../../core/memory.js";
+import { replacePayload, replaceRequest } from "../../core/memory.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
+import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
+import { resemblesReference } from "../../core/values.js";
 import { expiryOf } from "../../lifecycle/enqueue.js";
 import { lastMember, type Member } from "./members.js";
 
@@ -56,6 +61,7 @@ function payloadOf({ buf, payloadJsonStart, payloadJsonEnd }: EnqueueRequestRead
 /** Returns the number of items that a request collects. A payload that is not an array fits into no job. */
 function itemsOf(r: EnqueueRequestReader, { mode }: SequenceReader): number {
   if (mode !== SequenceMode.COLLECT) return 0;
+  if (resemblesReference(r.buf, r.payloadJsonStart, r.payloadJsonEnd)) return Infinity;
   const count = countJsonItems(r.buf, r.payloadJsonStart, r.payloadJsonEnd);
   return count < 0 ? Infinity : count;
 }
@@ -161,8 +167,21 @@ export function open(
   }
 }
 
-function closeFullJob(s: State, member: Member): void {
+/** Reports whether later requests can add items to a job. */
+export function isCollecting({ isOpen, mode }: Member): boolean {
+  return isOpen && mode === SequenceMode.COLLECT;
+}
+
+/** Lets a job take no more requests. A large collected payload becomes a value at the end of the command. */
+export function close(s: State, member: Member): void {
+  const wasCollecting = isCollecting(member);
   member.isOpen = false;
+  if (wasCollecting && payloadOf(s.readRequest(liveJobRow(s, member.seq), stored)).length >= valueBytesMin)
+    mergesInto(s, member);
+}
+
+function closeFullJob(s: State, member: Member): void {
+  close(s, member);
   reschedule(s, liveJobRow(s, member.seq), s.logTimeMs);
 }
 
@@ -192,18 +211,19 @@ function store(s: State, seq: number, mode: SequenceMode, { payloads, delayMs }:
   const row = liveJobRow(s, seq);
   if (row === -1) return; // A later run of the same schedule has cancelled the job.
   const before = s.readRequest(row, stored);
-  const payload = mode === SequenceMode.REPLACE ? payloads[0] : joinArrays([payloadOf(before), ...payloads]);
-  let request = replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.payloadJson, payload);
-  if (delayMs > 0 && before.delayMs === 0)
-    request = Buffer.concat([request, encode(EnqueueRequestSchema, { delayMs: BigInt(delayMs) })]);
+  const getsDelay = delayMs > 0 && before.delayMs === 0;
   s.jobs.touch(row);
-  replaceRequest(s, row, request);
+  replacePayload(s, row, mode === SequenceMode.REPLACE ? payloads[0] : joinArrays([payloadOf(before), ...payloads]));
+  if (!getsDelay) return;
+  const delay = encode(EnqueueRequestSchema, { delayMs: BigInt(delayMs) });
+  replaceRequest(s, row, Buffer.concat([s.arena.view(s.jobs.request(row)), delay]));
 }
 
 const [openingBracket, comma, closingBracket] = ["[", ",", "]"].map(encodeUtf8);
 
 /** Joins JSON arrays into one. The items keep their exact text. */
 function joinArrays(arrays: readonly Uint8Array[]): Uint8Array {
+  if (arrays.length === 1) return arrays[0];
   const contents = arrays
     .map((array) => array.subarray(array.indexOf(openingBracket[0]) + 1, array.lastIndexOf(closingBracket[0])))
     .filter((content) => !isBlank(content, 0, content.length));

@@ -9,6 +9,7 @@
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits } from "@corvo/protocol";
+import { runDeferred } from "../../core/command.js";
 import { always, type RecordMoved } from "../../core/hooks.js";
 import { leave } from "../../core/lists.js";
 import { emptiestShard } from "../../core/placement.js";
@@ -139,6 +140,7 @@ export function keepOwnPart(s: State, plan: SplitPlan): (record: Uint8Array, pla
     leave(s, row);
     freeJob(s, row);
   }
+  runDeferred(s);
   for (const worker of s.workers.byNumber) if (worker?.jobs === 0 && !isOwn(worker.namespace)) s.workers.remove(worker);
   s.requestIds.keepOnly(isOwn);
   // The statistics of deleted queues no longer have a namespace, so they stay in shard 0.

@@ -1341,6 +1341,9 @@ export class FinishedJobCommandReader extends Reader {
   othersCount = 0;
   othersStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   othersEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  valuesCount = 0;
+  valuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  valuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1354,6 +1357,7 @@ export class FinishedJobCommandReader extends Reader {
     this.segment = 0;
     this.offset = 0;
     this.othersCount = 0;
+    this.valuesCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1458,6 +1462,28 @@ export class FinishedJobCommandReader extends Reader {
           this.othersEnd[i] = pos += n;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.valuesCount++;
+          if (i === this.valuesStart.length) {
+            this.valuesStart = grown(this.valuesStart);
+            this.valuesEnd = grown(this.valuesEnd);
+          }
+          this.valuesStart[i] = pos;
+          this.valuesEnd[i] = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1473,6 +1499,7 @@ export const FinishedJobCommandTag = {
   segment: 24,
   offset: 32,
   others: 42,
+  values: 50,
 } as const;
 
 /** What `encodeFinishedJobCommand` writes. What is absent or zero is not written. */
@@ -1482,9 +1509,11 @@ export interface FinishedJobCommandInit {
   segment?: number;
   offset?: number;
   others?: readonly FinishedJobFactInit[];
+  values?: readonly AttachedValueInit[];
 }
 
 let othersOfFinishedJobCommand = 0;
+let valuesOfFinishedJobCommand = 0;
 /** Writes the fields of corvo.internal.v1.FinishedJobCommand, without a length before them. */
 export function encodeFinishedJobCommand(w: Writer, init: FinishedJobCommandInit): void {
   if (init.request !== undefined && init.request.length > 0) putStringOrBytes(w, 10, init.request);
@@ -1498,6 +1527,106 @@ export function encodeFinishedJobCommand(w: Writer, init: FinishedJobCommandInit
       othersOfFinishedJobCommand = endMessage(w, at);
     }
   }
+  if (init.values !== undefined) {
+    for (const one of init.values) {
+      const at = beginMessage(w, 50, valuesOfFinishedJobCommand);
+      encodeAttachedValue(w, one);
+      valuesOfFinishedJobCommand = endMessage(w, at);
+    }
+  }
+}
+
+/** Reads corvo.internal.v1.AttachedValue. */
+export class AttachedValueReader extends Reader {
+  referenceStart = 0;
+  referenceEnd = 0;
+  contentStart = 0;
+  contentEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.referenceStart = 0;
+    this.referenceEnd = 0;
+    this.contentStart = 0;
+    this.contentEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.referenceEnd !== 0) this.hasUnknown = true;
+          this.referenceStart = pos;
+          this.referenceEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.contentEnd !== 0) this.hasUnknown = true;
+          this.contentStart = pos;
+          this.contentEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.AttachedValue for the put functions. */
+export const AttachedValueTag = {
+  reference: 10,
+  content: 18,
+} as const;
+
+/** What `encodeAttachedValue` writes. What is absent or zero is not written. */
+export interface AttachedValueInit {
+  reference?: string | Uint8Array;
+  content?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.internal.v1.AttachedValue, without a length before them. */
+export function encodeAttachedValue(w: Writer, init: AttachedValueInit): void {
+  if (init.reference !== undefined && init.reference.length > 0) putStringOrBytes(w, 10, init.reference);
+  if (init.content !== undefined && init.content.length > 0) putStringOrBytes(w, 18, init.content);
 }
 
 /** Reads corvo.internal.v1.FinishedJobFact. */
