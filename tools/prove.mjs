@@ -21,8 +21,16 @@ const parts = {
     secondsMin: 1800,
   },
   space: {
-    about: "a real server fills its disk 20 times with different loads, restarts and recovers (needs root on Linux)",
+    about: "a real server fills its disk 24 times with different loads, restarts and recovers (needs root on Linux)",
     files: /\/disk-filling\./,
+  },
+  backlog: {
+    about: "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore",
+    files: /^conformance\/test\/.*\/backlog\./,
+  },
+  kills: {
+    about: "a real server killed with -9 at random moments and at every failpoint",
+    files: /^conformance\/test\/kill\//,
   },
   alerts: {
     about: "a real Prometheus scrapes three real nodes, and each alert fires for its fault only (needs root on Linux)",
@@ -50,8 +58,8 @@ const parts = {
     script: ["packages/raft/core/run-upstream.mjs"],
   },
   storage: {
-    about: "the log, backups, full and failing disks, and a real server killed with -9",
-    files: /^(packages\/(storage|view)\/|conformance\/test\/kill\/|server\/test\/(backup|disk|restore))/,
+    about: "the log, the archive, the search index, backups, and full and failing disks",
+    files: /^(packages\/(storage|view)\/|server\/test\/(backup|disk|restore))/,
   },
   transport: {
     about: "HTTP under attack, random frames and messages, and Connect's whole conformance suite",

@@ -1,7 +1,7 @@
-// Fills the disk of a real server 20 times with different loads, and restarts it each time. The server must start, hand out every
+// Fills the disk of a real server 24 times with different loads, and restarts it each time. The server must start, hand out every
 // job that it has acknowledged, and accept jobs again without anyone deleting files. Mounting the disks needs root on Linux.
 import { execFile, execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { beforeEach, expect, onTestFailed, test } from "vitest";
@@ -21,14 +21,17 @@ interface Load {
   resultBytes?: number;
   /** Whether the jobs wait until the disk is full. Otherwise each is completed at once. */
   isBacklog?: boolean;
+  /** Whether each request also adds a job that waits for the whole test, so that no archive segment becomes empty. */
+  hasLongLived?: boolean;
   /** Whether another application takes all free space on the way, and never gives it back. */
   hasNeighbour?: boolean;
 }
 
 const loads: readonly Load[] = [
-  { name: "finished jobs of 200 KB", payloadBytes: 200_000 },
+  { name: "finished jobs of 200 KB between long-lived ones", payloadBytes: 200_000, hasLongLived: true },
   { name: "a backlog of 200 KB jobs", payloadBytes: 200_000, isBacklog: true },
   { name: "a backlog of 1 KB jobs", payloadBytes: 1000, isBacklog: true },
+  { name: "a backlog of 10 KB jobs and long-lived ones", payloadBytes: 10_000, isBacklog: true, hasLongLived: true },
   { name: "results of 100 KB", payloadBytes: 100, resultBytes: 100_000 },
   { name: "jobs of 10 KB and another application", payloadBytes: 10_000, hasNeighbour: true },
 ];
@@ -41,7 +44,7 @@ const disks = [
   { diskMiB: 144, fileMiB: 8, shards: 2 },
 ];
 
-const remedies = ["corvo purge", "a shorter retention", "deleting the queue"] as const;
+const remedies = ["corvo purge", "a shorter retention", "deleting the queue", "a retention for the queue", "a size limit"] as const;
 
 const rounds = disks
   .flatMap((disk) => loads.map((load) => ({ ...disk, ...load })))
@@ -58,7 +61,8 @@ const roundMsMax = 600_000;
 
 test.runIf(canMountDisks()).each(rounds)(
   "round $number: $name on $diskMiB MiB with $shards shard(s), then $signal and $remedy",
-  async ({ diskMiB, fileMiB, shards, payloadBytes, resultBytes = 0, isBacklog, hasNeighbour, remedy, signal }) => {
+  async ({ diskMiB, fileMiB, shards, remedy, signal, ...load }) => {
+    const { payloadBytes, resultBytes = 0, isBacklog, hasLongLived, hasNeighbour } = load;
     const disk = temporaryDirectory();
     mountDisk(disk, diskMiB * 1024);
     const flags = {
@@ -79,16 +83,21 @@ test.runIf(canMountDisks()).each(rounds)(
       clients = namespaces.map((namespace) => rest.with({ "x-corvo-namespace": namespace }));
     };
 
-    const unfinished = new Set<string>();
+    /** The hash of the payload of each job that has not been completed. */
+    const unfinished = new Map<string, string>();
+    const longLived: { id: string; namespace: number; hash: string }[] = [];
     let added = 0;
     const count = Math.min(500, Math.ceil(400_000 / (payloadBytes + resultBytes)));
     /** Returns false if the disk is full. */
     const add = async (client: Rest): Promise<boolean> => {
       const jobs = Array.from({ length: count }, () => ({ queue: "q", payload: words(payloadBytes) }));
-      const { status, json, text } = await client.post("enqueue/batch", { jobs });
+      const waiting = hasLongLived ? [{ queue: "long-lived", payload: words(1500) }] : [];
+      const { status, json, text } = await client.post("enqueue/batch", { jobs: [...jobs, ...waiting] });
       if (json?.code === "DISK_FULL") return false;
       expect(status, text).toBe(201);
-      for (const id of json.job_ids) unfinished.add(id);
+      for (const [i, { payload }] of jobs.entries()) unfinished.set(json.job_ids[i], hashOf(payload));
+      for (const { payload } of waiting)
+        longLived.push({ id: json.job_ids[count], namespace: clients.indexOf(client), hash: hashOf(payload) });
       added += count;
       return true;
     };
@@ -99,8 +108,10 @@ test.runIf(canMountDisks()).each(rounds)(
         const jobs: { job_id: string; fence: string; payload: string }[] = fetched.json.jobs;
         const acks = jobs.map(({ job_id, fence }) => ({ job_id, fence, result: words(resultBytes) }));
         expect((await client.post("ack/batch", { acks })).json).toMatchObject({ acked: jobs.length });
-        for (const { job_id, payload } of jobs)
-          expect([unfinished.delete(job_id), payload.length]).toEqual([true, payloadBytes]);
+        for (const { job_id, payload } of jobs) {
+          expect(hashOf(payload), job_id).toBe(unfinished.get(job_id));
+          unfinished.delete(job_id);
+        }
       }
     };
 
@@ -130,7 +141,15 @@ test.runIf(canMountDisks()).each(rounds)(
       expect((await promisify(execFile)(process.execPath, [...corvoArgs, ...purge])).stdout).toContain(
         `purged: ${added} `,
       );
-    } else for (const client of clients) expect((await client.delete("queues/q")).status).toBe(200);
+    } else {
+      const retention = remedy === "a size limit" ? { max_bytes: mib } : { completed_ms: 0 };
+      for (const client of clients) {
+        const { status, text } = await (remedy === "deleting the queue"
+          ? client.delete("queues/q")
+          : client.post("queues/q/retention", retention));
+        expect(status, text).toBe(200);
+      }
+    }
     // A single accepted job would not show that the space has really been freed.
     for (const goal = added + (shards * fileMiB * mib) / 2 / (payloadBytes + resultBytes); added < goal; )
       for (const client of clients) {
@@ -145,6 +164,8 @@ test.runIf(canMountDisks()).each(rounds)(
         await drain(client);
       }
     expect(unfinished.size).toBe(0);
+    for (const { id, namespace, hash } of longLived)
+      expect(hashOf((await clients[namespace].job(id)).payload), id).toBe(hash);
   },
   roundMsMax,
 );
@@ -153,6 +174,8 @@ async function queueOf(client: Rest): Promise<{ pending: number; completed: numb
   const queues: { name: string; pending: number; completed: number }[] = (await client.get("queues")).json;
   return queues.find(({ name }) => name === "q") ?? { pending: 0, completed: 0 };
 }
+
+const hashOf = (payload: string): string => createHash("md5").update(payload).digest("base64");
 
 /** Text with many different words, which makes the search index as large as it gets. */
 function words(bytes: number): string {

@@ -1,4 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { scaled } from "../../tools/scale.js";
@@ -74,6 +76,16 @@ export class ServerProcess {
     this.child.kill(name);
     return this.exit;
   }
+}
+
+/** Returns the memory that a running server uses. */
+export const residentBytes = ({ child }: ServerProcess): number =>
+  1024 * Number(execFileSync("ps", ["-o", "rss=", "-p", `${child.pid}`], { encoding: "utf8" }));
+
+/** Returns the disk space that the files below a directory take, without the holes of sparse files. */
+export function allocatedBytes(dir: string): number {
+  const files = readdirSync(dir, { recursive: true, encoding: "utf8" });
+  return files.reduce((sum, file) => sum + 512 * (statSync(join(dir, file), { throwIfNoEntry: false })?.blocks ?? 0), 0);
 }
 
 /** Starts the process without waiting. */

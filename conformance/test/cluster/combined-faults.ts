@@ -12,12 +12,16 @@
 // not yet heard that the last of them was committed, that record looks like any uncommitted one. Such a loss is counted,
 // but only if the other nodes were asked while the harmed node was down, and none of them knew of the commit.
 import { type Disk, directoryOf, readWholeFile } from "@corvo/storage";
+import { textOf } from "../kill/texts.js";
 
 /** What a node reports. A `damaged` node waits for the data of the others. */
 export type Condition = "damaged" | "diverged" | "other";
 
-/** The acknowledged jobs, as a map from their IDs to their payloads. */
+/** The acknowledged jobs, as a map from their IDs to their labels. */
 export type Jobs = ReadonlyMap<string, string>;
+
+/** Returns the payload of the job with this label, which is a string. Half of the payloads are large enough to stay on disk. */
+export const payloadOf = (label: string): string => label + textOf(label).slice(0, 5000).padEnd(200);
 
 /** A cluster with the nodes 0, 1 and 2. Like a service manager, it starts a node again that exits on a full disk. */
 export interface Testbed {
@@ -29,9 +33,11 @@ export interface Testbed {
   wait(ms: number): Promise<void>;
   leader(): Promise<number | undefined>;
   /** Returns the ID of the new job, or undefined if the cluster does not acknowledge it within a few seconds. */
-  addJob(payload: string): Promise<string | undefined>;
+  addJob(label: string): Promise<string | undefined>;
   /** Tries to complete one job, so that the archive has data too. */
   completeJob(): Promise<void>;
+  /** Tries to add a job with this payload and to delete it again, so that the archive has something to compact. */
+  addGarbage(payload: string): Promise<void>;
 
   stop(node: number, how: "kill" | "power"): Promise<void>;
   start(node: number): Promise<void>;
@@ -49,7 +55,7 @@ export interface Testbed {
   isHealthy(): Promise<boolean>;
   /** Whether a node that runs has applied the job, and so knows that it is committed. */
   isKnownAsCommitted(id: string): Promise<boolean>;
-  /** Returns the jobs that the running cluster does not have. */
+  /** Returns the jobs that the running cluster does not have, or whose payloads have changed. */
   missingInCluster(jobs: Jobs): Promise<Jobs>;
   /** Returns the jobs that cannot be recovered from the disk of this node. The cluster is not used afterwards. */
   missingOnDisk(node: number, jobs: Jobs): Promise<Jobs>;
@@ -62,7 +68,7 @@ export type Fault = { node: number } & (
   | { kind: "lagging" | "restart" | "pause" | "partition" | "fullDisk" | "membership" }
   // The two kinds of loss that the node itself cannot detect.
   | { kind: "rollback" | "freshLoss" }
-  | { kind: "damage"; how: Damage; file: "end of the log" | "any" }
+  | { kind: "damage"; how: Damage; file: "end of the log" | "value" | "any" }
 );
 
 export interface Plan {
@@ -104,7 +110,7 @@ function randomPlan(random: () => number, unavailable: Testbed["unavailable"]): 
     );
   const faultOf = (kind: Fault["kind"], node: number): Fault =>
     kind === "damage"
-      ? { kind, node, how: pick(random, damages), file: pick(random, ["end of the log", "any"] as const) }
+      ? { kind, node, how: pick(random, damages), file: pick(random, ["end of the log", "value", "any"] as const) }
       : { kind, node };
   const losses = ["damage", "damage", "damage", "damage", "rollback", "freshLoss"] as const;
   for (;;) {
@@ -253,11 +259,12 @@ export class CombinedFaults {
     const ofKind = candidates.filter((one) => kindOf(one) === kind);
     const lastSegment = candidates.findLast((one) => isLogSegment(one) && (used.get(one) ?? 0) > segmentHeaderBytes);
     const isEnd = file === "end of the log" && lastSegment !== undefined;
-    const path = isEnd ? lastSegment : pick(random, ofKind);
+    const value = file === "value" ? pick(random, await this.storedValues(node, used)) : undefined;
+    const path = value?.path ?? (isEnd ? lastSegment : pick(random, ofKind));
     const end = used.get(path) as number;
     // At the end of the log, the damage begins within the last few records.
     const from = isEnd ? Math.max(segmentHeaderBytes, end - 2000) : 0;
-    const offset = from + Math.floor(random() * (end - from));
+    const offset = value?.offset ?? from + Math.floor(random() * (end - from));
     this.story.push(`  ${path} (${end} bytes used) is ${how}${how === "deleted" ? "" : ` at ${offset}`}`);
     if (how === "deleted") return await disk.remove(path).then(() => disk.syncDirectory(directoryOf(path)));
     if (how === "zeroed") return await zeroFrom(disk, path, offset);
@@ -266,6 +273,17 @@ export class CombinedFaults {
     else await opened.write([(await opened.read(offset, 1)).map((byte) => byte ^ 16)], offset);
     await opened.sync();
     await opened.close();
+  }
+
+  /** Finds the large payloads in the archive of a stopped node, as far as they lie within the `used` bytes of their files. */
+  private async storedValues(node: number, used: Map<string, number>): Promise<{ path: string; offset: number }[]> {
+    const large = [...this.jobs.values()].map(payloadOf).filter(({ length }) => length > 1024);
+    return [...(await this.readFiles(node))]
+      .filter(([path]) => path.includes("archive/"))
+      .flatMap(([path, bytes]) => {
+        const file = Buffer.from(bytes.subarray(0, used.get(path) ?? 0));
+        return large.map((payload) => ({ path, offset: file.indexOf(payload) })).filter(({ offset }) => offset >= 0);
+      });
   }
 
   /** Kills a node right after it has logged some jobs, and zeroes them, usually before its sync mark has covered them. */
@@ -322,10 +340,11 @@ export class CombinedFaults {
   private async addJobs(count: number): Promise<number> {
     for (let added = 0; added < count; added++) {
       if (added % 4 === 3) await this.testbed.completeJob();
-      const payload = `job ${++this.sent}.`;
-      const id = await this.testbed.addJob(payload);
+      if (added % 8 === 5) await this.testbed.addGarbage(textOf(`garbage ${this.sent}`, 12_000));
+      const label = `job ${++this.sent}.`;
+      const id = await this.testbed.addJob(label);
       if (id === undefined) return added;
-      this.jobs.set(id, payload);
+      this.jobs.set(id, label);
     }
     return count;
   }

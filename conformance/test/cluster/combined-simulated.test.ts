@@ -74,9 +74,9 @@ const loseLastJob = (prepare: (testbed: Testbed) => void = () => {}) =>
     const [intact, third] = [(leader + 1) % 3, (leader + 2) % 3];
     const [addJob, stop] = [testbed.addJob.bind(testbed), testbed.stop.bind(testbed)];
     // The round adds three jobs at its start, and three before the loss. The third node misses only the last one.
-    testbed.addJob = async (payload) => {
-      if (payload === "job 6.") await testbed.wait(20).then(() => testbed.setIsolated(third, true));
-      return addJob(payload);
+    testbed.addJob = async (label) => {
+      if (label === "job 6.") await testbed.wait(20).then(() => testbed.setIsolated(third, true));
+      return addJob(label);
     };
     testbed.stop = async (node, how) => {
       await stop(node, how);
@@ -99,7 +99,7 @@ test("the same loss is not excused if another node knew of the commit", async ()
     const isKnown = testbed.isKnownAsCommitted.bind(testbed);
     const addJob = testbed.addJob.bind(testbed);
     const ids: (string | undefined)[] = [];
-    testbed.addJob = async (payload) => ids[ids.push(await addJob(payload)) - 1];
+    testbed.addJob = async (label) => ids[ids.push(await addJob(label)) - 1];
     // The nodes are asked about the first job instead, of whose commit they have learned.
     testbed.isKnownAsCommitted = () => isKnown(ids[0] as string);
   });

@@ -7,11 +7,11 @@ import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
 import { serveInRealTime } from "../../../server/test/harness.js";
 import { proofSeconds, proving, seedOr, seeds } from "../../../tools/scale.js";
 import { History } from "../kill/history.js";
-import { examine, examineIsolation, load, queue, workSome } from "../kill/load.js";
+import { examine, examineIsolation, load, payloadOf, queues, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import { availableFaults, chooseTarget, type Fault, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
-import { type ClusterNode, settled, until } from "./nodes.js";
+import { type ClusterNode, makeLeader, settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
 import { healed, inTime, shuffled, strikeMsMax, threeNodes } from "./under-faults.js";
 
@@ -24,6 +24,8 @@ interface Setup {
   shards: number;
   namespaces: number;
   clients: number;
+  /** The value of `--raft-store`, if it is not the default. */
+  store?: string;
 }
 
 const oneShard: Setup = { shards: 1, namespaces: 1, clients: 3 };
@@ -92,7 +94,7 @@ async function describeStall(nodes: readonly ClusterNode[], histories: readonly 
 /** Completes the remaining jobs. */
 async function drained(client: CorvoClient, history: History): Promise<void> {
   await until(async () => {
-    const found = (await client.queues()).filter(({ name }) => name === queue);
+    const found = (await client.queues()).filter(({ name }) => name !== queues.longLived);
     if (found.every(({ completed, enqueued }) => completed === enqueued)) return true;
     await workSome(client, history, () => 0.99);
     return history.faults.length > 0;
@@ -118,7 +120,7 @@ async function runCluster(
   endMs = Number.POSITIVE_INFINITY,
 ): Promise<Outcome> {
   const random = generator(seed);
-  const nodes = await threeNodes(hasMachines, setup.shards);
+  const nodes = await threeNodes(hasMachines, setup.shards, setup.store);
   const urls = nodes.map(({ url }) => url);
   const applications = await inTime("namespaces are created", nodes, connectApplications(urls, setup, seed));
   const onePerNamespace = applications.slice(0, setup.namespaces);
@@ -163,6 +165,11 @@ async function runCluster(
     await inEachNamespace("all work ends", drained);
     await inEachNamespace("all jobs are completed", examine);
     await inTime("equal states", nodes, settled(nodes));
+    // Equal states do not prove equal values, which only the leader reads.
+    for (const node of proving && setup.shards === 1 ? nodes : []) {
+      await inTime("another node leads", nodes, makeLeader(node, nodes));
+      await inEachNamespace("each node has all values", examine);
+    }
   }
   for (const node of nodes) await node.kill();
   const jobs = histories.reduce((sum, history) => sum + history.jobs.size, 0);
@@ -179,9 +186,10 @@ async function prove(setup: Setup, sideBySide: number, share: number): Promise<v
     console.log(`To repeat what follows: ${again}`);
     const cleanUp = cleanUpFromHere(); // The disks of the machines take memory.
     // Power cuts get a triple share.
-    const runs = Array.from({ length: sideBySide }, (_, i) => sideBySide * seed + i).map((clusterSeed) =>
-      runCluster(setup, shuffled([...kinds, "powerCut", "powerCut"], clusterSeed), clusterSeed, endMs),
-    );
+    const runs = Array.from({ length: sideBySide }, (_, i) => sideBySide * seed + i).map((clusterSeed) => {
+      const plan = shuffled([...kinds, "powerCut", "powerCut"], clusterSeed);
+      return runCluster({ ...setup, store: clusterSeed % 4 === 3 ? "level" : undefined }, plan, clusterSeed, endMs);
+    });
     await Promise.allSettled(runs);
     await cleanUp();
     for (const outcome of await Promise.all(runs)) {
@@ -198,7 +206,7 @@ async function prove(setup: Setup, sideBySide: number, share: number): Promise<v
   console.log(`Checked ${struck.length} faults on ${outcomes.length} clusters: ${counts.join(", ")}.`);
   console.log(`Faults of a single node that struck the leader, by shard: ${byShard.join(", ")}.`);
   if (!hasMachines) console.log("Networks and disks did not fail, because that needs root and loop devices.");
-  console.log(`None of ${jobs} acknowledged jobs was lost, doubled or seen in another namespace.`);
+  console.log(`None of ${jobs} acknowledged jobs was lost, doubled, changed or seen in another namespace.`);
 }
 
 test.skipIf(proving)("no acknowledged job is lost or doubled by a kill, a partition and a power cut", async () => {
@@ -218,7 +226,7 @@ test("the checks notice a job that appears in another namespace", async () => {
   const client = connect({ url: server.url });
   cleanUps.push(client.close);
   const [owner, reader, worker] = ["owner", "reader", "worker"].map((namespace) => new History(namespace));
-  const { id } = await client.enqueue(queue, { n: 1, requestId: "one-1", namespace: owner.namespace });
+  const { id } = await client.enqueue(queues.kept, payloadOf(owner.namespace, "one-1", 1));
   owner.enqueued("one-1", 1, id);
   await examineIsolation(client, reader, [owner, reader]);
   await workSome(client, worker, () => 0);

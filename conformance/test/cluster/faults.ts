@@ -3,6 +3,7 @@ import {
   cpSync,
   openSync,
   readdirSync,
+  readFileSync,
   readSync,
   renameSync,
   rmSync,
@@ -13,18 +14,19 @@ import {
 import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clusterFileName, readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
+import { longLivedMark } from "../kill/load.js";
 import { type MachineFault, machineFaults, strikeMachine } from "./machine-faults.js";
 import { type ClusterNode, leadersOfShards, until } from "./nodes.js";
 import type { Pace } from "./pace.js";
 
 /** What happens to a cluster under load. `rolledBack` loses acknowledged jobs: it shows that the checks notice. */
 export type Fault = "killed" | "paused" | "lost" | "oldDisk" | "powerCut" | "rolledBack" | Damage | MachineFault;
-type Damage = "flipped" | "cut" | "deleted";
+type Damage = "flipped" | "cut" | "deleted" | "valueFlipped";
 
 /** Lists the faults that a cluster must survive. Some need each node to run on a machine of its own. */
 export function availableFaults(hasMachines: boolean): Fault[] {
   const anywhere: Fault[] = ["killed", "paused", "lost", "oldDisk", "powerCut", "flipped", "cut", "deleted"];
-  return hasMachines ? [...anywhere, ...machineFaults] : anywhere;
+  return [...anywhere, "valueFlipped", ...(hasMachines ? machineFaults : [])];
 }
 
 /** What clients have added so far: jobs with the numbers of their requests, and the next number. */
@@ -83,10 +85,14 @@ export async function strike(
       return `${name} lost its data`;
     case "flipped":
     case "cut":
-    case "deleted": {
+    case "deleted":
+    case "valueFlipped": {
       await node.kill();
       await forgetRepairs(dataDirOf(node));
-      const damage = damaged(dataDirOf(node), fault, [first, second, third]);
+      const damage =
+        fault === "valueFlipped"
+          ? (flipInArchive(dataDirOf(node), longLivedMark, first) ?? "no payload is in its archive yet")
+          : damaged(dataDirOf(node), fault, [first, second, third]);
       await startedWithChangedFiles(node);
       return `${name}: ${damage}`;
     }
@@ -147,20 +153,33 @@ function damaged(dir: string, how: Damage, [kind, which, place]: readonly number
   const at = Math.floor(place * size);
   if (how === "deleted") rmSync(path);
   else if (how === "cut") truncateSync(path, at);
-  else {
-    const handle = openSync(path, "r+");
-    const bytes = Buffer.alloc(Math.min(64, size - at));
-    readSync(handle, bytes, 0, bytes.length, at);
-    writeSync(
-      handle,
-      bytes.map((byte) => ~byte),
-      0,
-      bytes.length,
-      at,
-    );
-    closeSync(handle);
-  }
+  else invert(path, at, Math.min(64, size - at));
   return `${name} (${size} bytes) ${how}${how === "deleted" ? "" : ` at ${at}`}`;
+}
+
+/**
+ * Inverts a byte of a stored value that contains `text`. A number from 0 to 1 chooses the archive segment. Returns a
+ * description, or undefined if no segment has the text.
+ */
+export function flipInArchive(dir: string, text: string, which: number): string | undefined {
+  const found = readdirSync(dir, { recursive: true, encoding: "utf8" })
+    .filter((name) => /archive\/\d+\.seg$/.test(name))
+    .sort()
+    .map((name) => ({ name, at: readFileSync(join(dir, name)).indexOf(text) }))
+    .filter(({ at }) => at >= 0);
+  if (found.length === 0) return undefined;
+  const { name, at } = found[Math.floor(which * found.length)];
+  invert(join(dir, name), at, 1);
+  return `a payload in ${name} flipped at ${at}`;
+}
+
+function invert(path: string, at: number, length: number): void {
+  const handle = openSync(path, "r+");
+  const bytes = Buffer.alloc(length);
+  readSync(handle, bytes, 0, length, at);
+  const inverted = bytes.map((byte) => ~byte);
+  writeSync(handle, inverted, 0, length, at);
+  closeSync(handle);
 }
 
 /** Files whose names differ only in digits are of one kind. */

@@ -80,6 +80,12 @@ export class ClusterNode {
   }
 }
 
+/** Writes flags as they appear in a node's command. */
+export const asArguments = (flags: Record<string, string>): string =>
+  Object.entries(flags)
+    .map(([name, value]) => `--${name} ${value}`)
+    .join(" ");
+
 export const shardsIn = ([command]: readonly string[]): number => Number(/--raft-shards (\d+)/.exec(command)?.[1] ?? 1);
 
 /** Nodes for these commands, in a new folder. Ports are replaced by free ones, everywhere the same. */
@@ -125,6 +131,17 @@ export function leaderOf(nodes: readonly ClusterNode[], pauseMs?: number): Promi
     const all = await Promise.all(nodes.map(async (node) => ({ node, status: await node.status() })));
     return all.find(({ status }) => status?.state === "Leader" && /healthy|degraded/.test(status.status))?.node;
   }, pauseMs);
+}
+
+/** Transfers the leadership of a cluster with one shard to this node, and resolves when it serves. */
+export async function makeLeader(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
+  await until(async () => {
+    const leader = await leaderOf(nodes);
+    if (leader === node) return true;
+    const request = { node_id: /--node-id (\S+)/.exec(node.command)?.[1] };
+    await leader.rest.post("cluster/transfer", request).catch(() => {}); // a node that repairs itself restarts
+    return false;
+  }, 200);
 }
 
 /** Resolves with the leader of each shard, in the order of the shards, when all of them have one. */

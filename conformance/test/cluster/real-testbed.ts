@@ -9,12 +9,11 @@ import { readClusterFile, writeClusterFile } from "../../../server/src/cluster/c
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { serve, temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
-import type { Condition, Fault, Jobs, Testbed } from "./combined-faults.js";
+import { type Condition, type Fault, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 import { dataDirOf } from "./faults.js";
 import { type ClusterNode, documented, nodesOf, nodesOnMachines, type Status, voting } from "./nodes.js";
+import { busyNode } from "./under-faults.js";
 
-/** With small files, the log often starts new segments and snapshots. */
-const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
 const fourthCommand =
   "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-4 --bind :8083 --raft-bind :9003 --data-dir data/node-4";
 const callMsMax = 4000;
@@ -34,14 +33,14 @@ async function call(url: string, method: string, path: string, body?: object) {
 /** Returns the jobs that the server at `url` does not have. It retries while that server cannot tell. */
 async function missingAt(url: string, jobs: Jobs): Promise<Jobs> {
   const missing = new Map<string, string>();
-  for (const [id, payload] of jobs) {
+  for (const [id, label] of jobs) {
     let response = await call(url, "GET", `/api/v1/jobs/${id}`);
     for (let tries = 0; response?.status !== 200 && response?.status !== 404; tries++) {
       if (tries === 100) throw new Error(`The job ${id} cannot be read: ${response?.text}`);
       await sleep(300);
       response = await call(url, "GET", `/api/v1/jobs/${id}`);
     }
-    if (!response.text.includes(payload)) missing.set(id, payload);
+    if (JSON.parse(response.text).payload !== payloadOf(label)) missing.set(id, label);
   }
   return missing;
 }
@@ -74,7 +73,7 @@ export class RealTestbed implements Testbed {
   }
 
   static async start(hasMachines: boolean, hasSearch: boolean): Promise<RealTestbed> {
-    const commands = [...documented, fourthCommand].map((command) => `${command} ${small} --read-view=${hasSearch}`);
+    const commands = [...documented, fourthCommand].map((command) => `${command} ${busyNode} --read-view=${hasSearch}`);
     const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
     const nodes = all.slice(0, 3);
     await nodes[0].start();
@@ -102,13 +101,18 @@ export class RealTestbed implements Testbed {
     return node < 0 ? undefined : node;
   }
 
-  async addJob(payload: string): Promise<string | undefined> {
-    return (await this.post("enqueue", { queue: "mail", payload: payload.padEnd(200) }))?.job_id;
+  async addJob(label: string): Promise<string | undefined> {
+    return (await this.post("enqueue", { queue: "mail", payload: payloadOf(label) }))?.job_id;
   }
 
   async completeJob(): Promise<void> {
     const job = await this.post("fetch", { queues: ["mail"], worker_id: "worker", timeout: 3 });
     if (job !== undefined) await this.post(`ack/${job.job_id}`, {});
+  }
+
+  async addGarbage(payload: string): Promise<void> {
+    const job = await this.post("enqueue", { queue: "garbage", payload });
+    for (const { url } of job ? this.usable.slice(0, 1) : []) await call(url, "DELETE", `/api/v1/jobs/${job?.job_id}`);
   }
 
   async stop(number: number, how: "kill" | "power"): Promise<void> {

@@ -8,7 +8,7 @@ import type { Machine } from "../../../packages/simulator/src/cluster/machine.js
 import type { Command, Outcome } from "../../../packages/simulator/src/model/command.js";
 import { lostJobs } from "../../../server/src/cluster/archive-check.js";
 import { damageIn } from "../../../server/src/cluster/damage.js";
-import type { Condition, Jobs, Testbed } from "./combined-faults.js";
+import { type Condition, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 
 const callMsMax = 3000;
 const superviseMs = 200;
@@ -61,10 +61,10 @@ export class SimulatedTestbed implements Testbed {
     return node < 0 ? undefined : node;
   }
 
-  async addJob(payload: string): Promise<string | undefined> {
+  async addJob(label: string): Promise<string | undefined> {
     const outcome = await this.call({
       verb: "enqueue",
-      job: { queue: "mail", payload: JSON.stringify(payload.padEnd(200)) },
+      job: { queue: "mail", payload: JSON.stringify(payloadOf(label)) },
     });
     return outcome?.kind === "enqueued" ? outcome.jobId : undefined;
   }
@@ -74,6 +74,11 @@ export class SimulatedTestbed implements Testbed {
     const outcome = await this.call({ verb: "fetchBatch", count: 1, queues: ["mail"], ...worker });
     for (const { jobId, fence } of outcome?.kind === "fetchedBatch" ? outcome.jobs : [])
       await this.call({ verb: "ack", jobId, fence, result: "{}" });
+  }
+
+  async addGarbage(payload: string): Promise<void> {
+    const outcome = await this.call({ verb: "enqueue", job: { queue: "garbage", payload: JSON.stringify(payload) } });
+    if (outcome?.kind === "enqueued") await this.call({ verb: "delete", jobId: outcome.jobId });
   }
 
   async stop(number: number, how: "kill" | "power"): Promise<void> {
@@ -144,8 +149,8 @@ export class SimulatedTestbed implements Testbed {
   async missingInCluster(jobs: Jobs): Promise<Jobs> {
     const missing = new Map<string, string>();
     for (const { process } of this.cluster.running)
-      for (const [id, payload] of jobs)
-        if (!(await process?.node.job(id))?.payload.includes(payload)) missing.set(id, payload);
+      for (const [id, label] of jobs)
+        if ((await process?.node.job(id))?.payload !== JSON.stringify(payloadOf(label))) missing.set(id, label);
     return missing;
   }
 
@@ -161,8 +166,11 @@ export class SimulatedTestbed implements Testbed {
     for await (const entries of log.read(log.firstIndex, log.lastIndex))
       for (const { data } of entries) logged += Buffer.from(data).toString("latin1");
     const missing = new Map<string, string>();
-    for (const [id, payload] of jobs)
-      if (!logged.includes(payload) && (await machine.process.node.job(id)) === undefined) missing.set(id, payload);
+    for (const [id, label] of jobs) {
+      const payload = JSON.stringify(payloadOf(label));
+      if (!logged.includes(payload) && (await machine.process.node.job(id))?.payload !== payload)
+        missing.set(id, label);
+    }
     return missing;
   }
 

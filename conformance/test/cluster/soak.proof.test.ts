@@ -1,19 +1,18 @@
 // The soak test: three nodes with default flags and a short retention serve a steady load of all SDKs and features. Memory and
 // disk use must reach a plateau. `npm run prove -- soak` runs it for at least 30 minutes; a much shorter run ends before the plateau.
-import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
-import { readdirSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
+import { allocatedBytes, residentBytes } from "../../../server/test/process.js";
 import { proofSeconds } from "../../../tools/scale.js";
 import type { Driver, DriverEvent } from "../../sdks/driver.js";
 import { aligned } from "../../sdks/report.js";
 import { sdkNames, startDriver } from "../../sdks/suite.js";
-import { type ClusterNode, documented, leaderOf, nodesOf, settled, voting } from "./nodes.js";
+import { differenceOf, textOf } from "../kill/texts.js";
+import { dataDirOf } from "./faults.js";
+import { documented, leaderOf, nodesOf, settled, voting } from "./nodes.js";
 
 /** The last third of the run may use this much more than the middle third. */
 const growthMax = 1.15;
@@ -31,9 +30,23 @@ type Args = Record<string, unknown>;
 /** What a handler does with a job. Jobs that the server adds, such as callbacks, just return. */
 type Task = "return" | "retry" | "die" | "report" | "agent";
 
+/** Each text in a payload or a checkpoint comes with its label, so that whoever receives it can check every byte. */
+interface Labelled {
+  label: string;
+  length: number;
+  text: string;
+}
+
+const labelled = (label: string, length: number): Labelled => ({ label, length, text: textOf(label, length) });
+
 /** One SDK that adds jobs of every kind, and works on them. */
 class Load {
   handled = 0;
+  /** What was wrong with the payloads and checkpoints that came back. */
+  readonly changes: string[] = [];
+  /** The IDs of the jobs that are scheduled for next month. Each is in a segment whose other jobs all expire. */
+  readonly longLived: string[] = [];
+  private added = 0;
   private driver!: Driver;
   private readonly queue: string;
 
@@ -51,24 +64,27 @@ class Load {
     await this.call("setConcurrency", { queue, max: 15 });
     await this.call("setThrottle", { queue, rate: 500, windowMs: 1000 });
     await this.call("budgets.set", { queue, dailyUsd: 1_000_000, onExceed: "hold" });
+    await this.call("setRetention", { queue, deadMs: 2000 * retentionSeconds, maxBytes: 4 * mib });
+    await this.call("setRetention", { queue: `${queue}.manual`, cancelledMs: 10_000 });
+    await this.call("setTextIndex", { queue: `${queue}.manual`, enabled: true });
   }
 
   async round(n: number): Promise<void> {
     const { queue } = this;
     const job = (task: Task, options: Args = {}, bytes = 200) => ({
       queue,
-      payload: { task, text: randomBytes(bytes / 2).toString("hex") },
+      payload: { task, ...labelled(`${queue} ${this.added++}`, bytes) },
       options,
     });
     const [first] = (await this.call("enqueueMany", {
       jobs: [
         ...Array.from({ length: 10 }, () => job("return", { tags: { round: `${n}` } })),
         job("return", { priority: "high" }, 100_000),
-        job("return", { delayMs: 3000 }),
+        job("return", { delayMs: 3000 }, 10_000),
         job("return", { uniqueKey: `key-${n}`, uniquePeriodSeconds: 10 }),
-        job("retry", { backoff: "fixed", backoffBaseMs: 500 }),
-        job("die", { maxAttempts: 1 }),
-        job("report"),
+        job("retry", { backoff: "fixed", backoffBaseMs: 500 }, 2000),
+        job("die", { maxAttempts: 1 }, 5000),
+        job("report", {}, 2000),
         job("agent", { agent: { maxIterations: 5 } }),
         // biome-ignore lint/suspicious/noThenProperty: the SDKs call the steps of a chain `then`
         job("return", { chain: { then: [{ queue, payload: {} }] } }),
@@ -87,8 +103,15 @@ class Load {
     await this.call(n % 2 === 0 ? "cancel" : "delete", { id });
     if (n % 10 !== 0) return;
     await this.call("search", { filter: { queue, state: ["dead"] } });
+    const later = { ...job("return", { delayMs: 30 * 86_400_000 }, 2000), queue: `${queue}.later` };
+    if (n % 60 === 0) this.longLived.push((await this.call("enqueue", later)).id as string);
     await this.call("bulk", { action: "delete", filter: { queue: manual, state: ["cancelled"] } });
     await this.call("events", { queues: [queue], count: 5 });
+  }
+
+  check({ label, length, text }: Labelled): void {
+    const difference = differenceOf(text, textOf(label, length));
+    if (difference !== undefined) this.changes.push(`The text "${label}" ${difference}.`);
   }
 
   stopSchedule(): Promise<unknown> {
@@ -97,19 +120,24 @@ class Load {
 
   private async handle({ event, run, job }: DriverEvent): Promise<void> {
     if (event !== "started") return;
-    const { payload, attempt, agent } = job as {
-      payload: { task?: Task };
+    const { payload, checkpoint, attempt, agent } = job as {
+      payload: Labelled & { task?: Task };
+      checkpoint: Labelled;
       attempt: number;
       agent?: { iteration: number };
     };
+    if (payload.task !== undefined) this.check(payload);
+    if (payload.task === "agent" && (agent?.iteration ?? 1) > 1) this.check(checkpoint);
+    const saved = labelled(`checkpoint of ${payload.label}`, 3000);
     const usage = { inputTokens: 10, model: "model", costUsd: 0.001 };
     let outcome: Args = { return: { done: true } };
     if (payload.task === "die" || (payload.task === "retry" && attempt === 1)) outcome = { throw: "the soak wants it" };
     if (payload.task === "agent")
-      outcome = (agent?.iteration ?? 1) < 2 ? { continue: { checkpoint: 1, usage } } : { done: { result: 1, usage } };
+      outcome =
+        (agent?.iteration ?? 1) < 2 ? { continue: { checkpoint: saved, usage } } : { done: { result: saved, usage } };
     if (payload.task === "report") {
       await this.driver.request("progress", { run, value: { current: 1, total: 2 } });
-      await this.driver.request("checkpoint", { run, value: { half: true } });
+      await this.driver.request("checkpoint", { run, value: saved });
     }
     await this.driver.request("finish", { run, outcome });
     this.handled++;
@@ -120,18 +148,6 @@ class Load {
     if ("error" in answer) throw new Error(`${this.sdk}: ${verb} failed: ${JSON.stringify(answer.error)}`);
     return (answer.result ?? {}) as Args;
   }
-}
-
-const residentBytes = ({ process }: ClusterNode): number =>
-  1024 * Number(execFileSync("ps", ["-o", "rss=", "-p", `${process.child.pid}`], { encoding: "utf8" }));
-
-function diskBytes({ folder, command }: ClusterNode): number {
-  const dataDir = join(folder, /--data-dir (\S+)/.exec(command)![1]);
-  const files = readdirSync(dataDir, { recursive: true, encoding: "utf8" });
-  return files.reduce(
-    (sum, file) => sum + 512 * (statSync(join(dataDir, file), { throwIfNoEntry: false })?.blocks ?? 0),
-    0,
-  );
 }
 
 /** Returns the mean of each third. */
@@ -168,8 +184,8 @@ test("memory and disk use reach a plateau under a steady load", async () => {
   await Promise.all(loads.map((load, i) => load.start([...urls.slice(i), ...urls.slice(0, i)].join(","))));
 
   const gauges = nodes.flatMap((node, i) => [
-    { name: `memory of node ${i + 1}`, read: () => residentBytes(node), values: [] as number[] },
-    { name: `disk of node ${i + 1}`, read: () => diskBytes(node), values: [] as number[] },
+    { name: `memory of node ${i + 1}`, read: () => residentBytes(node.process), values: [] as number[] },
+    { name: `disk of node ${i + 1}`, read: () => allocatedBytes(dataDirOf(node)), values: [] as number[] },
   ]);
   const handled: number[] = [];
   const over = new AbortController();
@@ -203,7 +219,10 @@ test("memory and disk use reach a plateau under a steady load", async () => {
   expect(receiver.deliveries).toBeGreaterThan(0);
   await Promise.all(loads.map((load) => load.stopSchedule()));
   const { rest } = await leaderOf(nodes);
-  await expect.poll(async () => Number((await rest.get("cluster/status")).json.live_jobs ?? 0)).toBe(0);
+  const longLived = loads.flatMap((load) => load.longLived);
+  await expect.poll(async () => Number((await rest.get("cluster/status")).json.live_jobs)).toBe(longLived.length);
+  for (const id of longLived) loads[0].check((await rest.job(id)).payload);
+  expect(loads.flatMap(({ changes }) => changes)).toEqual([]);
   expect(Number((await rest.get("cluster/status")).json.state_bytes)).toBeLessThan(stateBytesMax);
   await settled(nodes);
   expect(rows.filter(({ means }) => means[2] > growthMax * means[1]).map(({ name }) => name)).toEqual([]);

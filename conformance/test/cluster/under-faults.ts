@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { proving } from "../../../tools/scale.js";
+import { busyStorage } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import type { Fault } from "./faults.js";
 import {
+  asArguments,
   type ClusterNode,
   documented,
   documentedWithoutSearch,
@@ -14,8 +16,8 @@ import {
   voting,
 } from "./nodes.js";
 
-/** Small, so that the log often starts new segments and snapshots. */
-const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
+/** The flags of a node under faults, which often starts new segments, takes snapshots and compacts its archive. */
+export const busyNode = asArguments({ ...busyStorage, "snapshot-threshold": "60", "archive-reserve": "2MiB" });
 const healMsMax = 60_000;
 /** Between two questions whether the cluster has healed. */
 const askMs = 400;
@@ -23,11 +25,13 @@ const askMs = 400;
 export const strikeMsMax = 3 * healMsMax;
 
 /** Resolves when all vote. */
-export async function threeNodes(hasMachines: boolean, shards: number): Promise<ClusterNode[]> {
+export async function threeNodes(hasMachines: boolean, shards: number, store = "segments"): Promise<ClusterNode[]> {
   const make = hasMachines ? nodesOnMachines : nodesOf;
   // Each shard has its own search index, and starting those would be most of the cost of a short test.
   const commands = shards > 1 && !proving ? documentedWithoutSearch : documented;
-  const nodes = await make(commands.map((command) => `${command} ${small} --raft-shards ${shards}`));
+  const nodes = await make(
+    commands.map((command) => `${command} ${busyNode} --raft-shards ${shards} --raft-store ${store}`),
+  );
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);

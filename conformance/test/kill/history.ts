@@ -2,6 +2,8 @@
 interface Seen {
   /** Number in the payload. */
   n: number;
+  /** The request that added it. */
+  requestId: string;
   /** Number of successful acknowledgements. */
   acks: number;
   /** An acknowledgement was sent, but got no response. */
@@ -9,12 +11,18 @@ interface Seen {
   /** Of the acknowledged completion. */
   ackedFence?: bigint;
   deliveries: { fence: bigint; atMs: number }[];
+  /** The checkpoints that the server has acknowledged. */
+  checkpoints: { fence: number; atMs: number }[];
+  /** A worker has begun to delete it, or to complete it in a queue that keeps no completed jobs. */
+  mayBeGone: boolean;
+  /** When a client first saw that it was deleted or had expired. */
+  goneAtMs?: number;
 }
 
 /**
  * Everything that the clients of one namespace observed, over all crashes. Invariants: J1 no acknowledged job is
- * lost, J2 there are no unknown jobs or changed payloads, J3 there is one job per request ID, J4 a completed job never
- * comes back, J5 fences rise, J6 no job appears in another namespace.
+ * lost, J2 there are no unknown jobs or changed bytes, J3 there is one job per request ID, J4 a completed job never
+ * comes back, J5 fences rise, J6 no job appears in another namespace, J7 a deleted or expired job never comes back.
  */
 export class History {
   readonly jobs = new Map<string, Seen>();
@@ -23,6 +31,8 @@ export class History {
   private readonly byRequest = new Map<string, string>();
   readonly faults: string[] = [];
   next = 1;
+  /** Whether the server has acknowledged the retention of the queue whose jobs expire. */
+  hasRetention = false;
   /** IDs of the jobs that surely need a worker. One whose acknowledgement got no response may never be delivered again. */
   readonly open = new Set<string>();
   private waiting: (() => void)[] = [];
@@ -35,7 +45,7 @@ export class History {
   }
 
   /** The job `n` of this request has this ID. */
-  enqueued(requestId: string, n: number, id: string): void {
+  enqueued(requestId: string, n: number, id: string, needsWorker = true): void {
     const key = `${requestId}/${n}`;
     const before = this.byRequest.get(key);
     if (before !== undefined && before !== id)
@@ -44,8 +54,8 @@ export class History {
     const seen = this.jobs.get(id);
     if (seen && seen.n !== n) this.faults.push(`J3: ${id} was answered for jobs ${seen.n} and ${n}`);
     if (seen) return;
-    this.jobs.set(id, { n, acks: 0, ackUnknown: false, deliveries: [] });
-    this.open.add(id);
+    this.jobs.set(id, { n, requestId, acks: 0, ackUnknown: false, deliveries: [], checkpoints: [], mayBeGone: false });
+    if (needsWorker) this.open.add(id);
   }
 
   /** The call got a response. */
@@ -68,11 +78,13 @@ export class History {
     if (seen.n !== n) this.faults.push(`J2: the payload of ${id} was ${seen.n} and is ${n}`);
     if (seen.ackedFence !== undefined && fence >= seen.ackedFence)
       this.faults.push(`J4: ${id} was delivered after its acknowledged completion`);
+    if (seen.goneAtMs !== undefined && seen.goneAtMs < sentMs)
+      this.faults.push(`J7: ${id} was delivered after it was gone`);
     for (const last of seen.deliveries)
       if (fence === last.fence || (fence < last.fence && last.atMs < sentMs))
         this.faults.push(`J5: ${id} was delivered with fence ${fence} after ${last.fence}`);
     seen.deliveries.push({ fence, atMs: performance.now() });
-    if (seen.acks === 0) this.open.add(id);
+    if (seen.acks === 0 && seen.goneAtMs === undefined) this.open.add(id);
   }
 
   /** An acknowledgement has ended, with or without a response. */
@@ -89,6 +101,13 @@ export class History {
       this.faults.push(`J4: ${id} was completed with fence ${fence}, which was not its last`);
     this.mayBeCompleted(id);
     if (seen.acks > 1) this.faults.push(`J4: ${id} was accepted as completed ${seen.acks} times`);
+  }
+
+  /** The job was deleted, or it has expired. */
+  gone(id: string): void {
+    const seen = this.jobs.get(id);
+    if (seen) seen.goneAtMs ??= performance.now();
+    this.mayBeCompleted(id);
   }
 
   /** Resolves when a job is no longer open, or `wake` is called. */

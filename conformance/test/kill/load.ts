@@ -1,14 +1,59 @@
-import { type CorvoClient, CorvoError, type FetchedJob } from "@corvo/sdk";
+// The clients of the fault tests. They mix small and large payloads, checkpoints and results, and jobs that stay, expire or
+// are deleted, so that every archive segment holds both garbage and data that must survive its compaction.
+import { type CorvoClient, CorvoError, type FetchedJob, type JobInfo } from "@corvo/sdk";
 import type { History } from "./history.js";
+import { differenceOf, textOf } from "./texts.js";
 
-/** Every namespace uses the same queue name and the same request IDs, so only the server keeps their jobs apart. */
-export const queue = "kill.q";
+/** Every namespace uses the same queue names and the same request IDs, so only the server keeps their jobs apart. */
+export const queues = {
+  /** Its jobs are completed, and stay. */
+  kept: "kill.kept",
+  /** Its jobs expire as soon as they are completed. */
+  expiring: "kill.expiring",
+  /** Workers delete its jobs, half of them after completing them. */
+  deleted: "kill.deleted",
+  /** Its jobs are scheduled for a distant day, and always have a large payload. */
+  longLived: "kill.long-lived",
+};
+const workedQueues = [queues.kept, queues.expiring, queues.deleted];
+
+/** With these flags, a server takes snapshots and reclaims space all the time. */
+export const busyStorage = {
+  "snapshot-threshold": "20",
+  "snapshot-log-min": "0",
+  "log-segment-size": "64KiB",
+  "erase-within": "1s",
+};
+
+function queueOf(n: number): string {
+  if (n % 23 === 2) return queues.longLived;
+  return [queues.expiring, queues.kept, queues.deleted, queues.kept, queues.expiring][n % 5];
+}
 
 interface Payload {
   n: number;
   requestId: string;
   namespace: string;
+  text: string;
 }
+
+/** The payload of each long-lived job contains this, so that a test can find it in the files. */
+export const longLivedMark = "long-lived ✓";
+
+export function payloadOf(namespace: string, requestId: string, n: number): Payload {
+  const label = `payload ${namespace} ${n}`;
+  const text = queueOf(n) === queues.longLived ? longLivedMark + textOf(label, 3000) : textOf(label);
+  return { n, requestId, namespace, text };
+}
+
+/** The checkpoint that a worker saves under this fence. Fence 0 stands for the checkpoint that a job is enqueued with. */
+const checkpointOf = ({ namespace }: History, n: number, fence: number) => ({
+  fence,
+  text: textOf(`checkpoint ${namespace} ${n} ${fence}`),
+});
+const startsWithCheckpoint = (n: number): boolean => n % 3 === 0;
+
+const resultOf = ({ namespace }: History, n: number) => ({ n, text: textOf(`result ${namespace} ${n}`) });
 
 /**
  * Clients that enqueue, fetch and acknowledge until their server has exited or `until` resolves. Everything they
@@ -41,7 +86,7 @@ export async function load(
     }
   };
   await Promise.all([
-    loop(() => addOne(client, history)),
+    loop(() => (history.hasRetention ? addOne(client, history) : setRetention(client, history))),
     loop(() => addOne(client, history)),
     loop(() => addMany(client, history, 1 + Math.floor(random() * (cluster?.jobsPerCallMax ?? 40)))),
     loop(() => workSome(client, history, random)),
@@ -49,8 +94,14 @@ export async function load(
   ]);
 }
 
+async function setRetention(client: CorvoClient, history: History): Promise<void> {
+  await client.setRetention(queues.expiring, { completedMs: 0 });
+  history.hasRetention = true;
+}
+
 /** Workers abandon jobs here, and responses are lost. Jobs must neither die of that nor wait long. */
 const patient = { maxAttempts: 1_000_000, backoff: "none" } as const;
+const distantDay = new Date(Date.now() + 300 * 86_400_000);
 
 /** Request IDs with this prefix belong to batches. */
 const batchPrefix = "batch-";
@@ -61,17 +112,19 @@ async function add(
   requestId: string,
   numbers: readonly number[],
 ): Promise<void> {
-  const payload = (n: number): Payload => ({ n, requestId, namespace: history.namespace });
-  if (requestId.startsWith(batchPrefix)) {
-    const added = await client.enqueueMany(
-      numbers.map((n) => ({ job: queue, payload: payload(n), options: patient })),
-      { requestId },
-    );
-    for (const [i, n] of numbers.entries()) history.enqueued(requestId, n, added[i].id);
-  } else {
-    const { id } = await client.enqueue(queue, payload(numbers[0]), { requestId, ...patient });
-    history.enqueued(requestId, numbers[0], id);
-  }
+  const jobs = numbers.map((n) => ({
+    job: queueOf(n),
+    payload: payloadOf(history.namespace, requestId, n),
+    options: {
+      ...patient,
+      checkpoint: startsWithCheckpoint(n) ? checkpointOf(history, n, 0) : undefined,
+      scheduledAt: queueOf(n) === queues.longLived ? distantDay : undefined,
+    },
+  }));
+  const added = requestId.startsWith(batchPrefix)
+    ? await client.enqueueMany(jobs, { requestId })
+    : [await client.enqueue(jobs[0].job, jobs[0].payload, { requestId, ...jobs[0].options })];
+  for (const [i, n] of numbers.entries()) history.enqueued(requestId, n, added[i].id, queueOf(n) !== queues.longLived);
   history.answered(requestId);
 }
 
@@ -103,59 +156,116 @@ async function addMany(client: CorvoClient, history: History, count: number): Pr
 export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<number> {
   const sentMs = performance.now();
   const count = 1 + Math.floor(random() * 20);
-  const jobs = await client.fetch([queue], { count, leaseSeconds: 1, workerId: "w" });
+  const first = Math.floor(random() * workedQueues.length);
+  const order = [...workedQueues.slice(first), ...workedQueues.slice(0, first)];
+  const jobs = await client.fetch(order, { count, leaseSeconds: 1, workerId: "w" });
   for (const job of jobs) {
     const payload = job.payload as Payload;
     history.shown(job.id, payload);
     history.fetched(job.id, payload.n, BigInt(job.fence), payload.requestId, sentMs);
+    checkValues(history, job, sentMs);
   }
+  await saveCheckpoints(
+    client,
+    history,
+    jobs.filter(() => random() < 0.3),
+  );
   const kept = jobs.filter(() => random() >= 0.2); // the others are abandoned until their leases end
-  const acks = await Promise.allSettled(kept.map((job) => complete(client, history, job)));
+  const acks = await Promise.allSettled(kept.map((job) => finish(client, history, job)));
   for (const ack of acks) if (ack.status === "rejected") throw ack.reason;
   return jobs.length;
 }
 
-async function complete(client: CorvoClient, history: History, { id, fence }: FetchedJob): Promise<void> {
+async function saveCheckpoints(client: CorvoClient, history: History, jobs: readonly FetchedJob[]): Promise<void> {
+  if (jobs.length === 0) return;
+  const beats = jobs.map(({ id, fence, payload }) => {
+    return [id, { fence, checkpoint: checkpointOf(history, (payload as Payload).n, fence) }] as const;
+  });
+  const statuses = await client.heartbeat(new Map(beats));
+  for (const { id, fence } of jobs)
+    if (statuses.get(id) === "ok") history.jobs.get(id)?.checkpoints.push({ fence, atMs: performance.now() });
+}
+
+async function finish(client: CorvoClient, history: History, { id, fence, queue }: FetchedJob): Promise<void> {
   const seen = history.jobs.get(id);
   if (!seen) return;
-  seen.ackUnknown = true;
+  const deletes = queue === queues.deleted;
+  if (queue !== queues.kept) seen.mayBeGone = true;
   try {
-    await client.ack(id, { result: { n: seen.n }, fence });
-    history.acked(id, BigInt(fence));
-    seen.ackUnknown = seen.acks === 0;
+    if (!deletes || seen.n % 2 === 0) {
+      seen.ackUnknown = true;
+      await client.ack(id, { result: resultOf(history, seen.n), fence });
+      history.acked(id, BigInt(fence));
+      seen.ackUnknown = seen.acks === 0;
+    }
+    if (!deletes) return;
+    await client.delete(id);
+    history.gone(id);
   } catch (thrown) {
-    // The lease may have ended, or an earlier acknowledgement without a response was successful. It was refused, so it
+    // The lease may have ended, or an earlier call without a response was successful. This call was rejected, so it
     // changed nothing.
-    const refused = thrown instanceof CorvoError && !thrown.outcomeUnknown;
-    if (!refused) history.mayBeCompleted(id);
-    if (!refused || (thrown.reason !== "STALE_FENCE" && thrown.reason !== "WRONG_STATE")) throw thrown;
+    const reason = thrown instanceof CorvoError && !thrown.outcomeUnknown ? thrown.reason : undefined;
+    if (reason === undefined) history.mayBeCompleted(id);
+    if (reason === "NOT_FOUND" && seen.mayBeGone) history.gone(id);
+    else if (reason !== "STALE_FENCE" && reason !== "WRONG_STATE") throw thrown;
   }
 }
+
+/** Checks every byte of a job's payload and checkpoint, which a call that was sent at `sentMs` has returned. */
+function checkValues(
+  history: History,
+  { id, payloadJson, checkpointJson }: Pick<JobInfo, "id" | "payloadJson" | "checkpointJson">,
+  sentMs: number,
+): void {
+  const seen = history.jobs.get(id);
+  if (!seen) return;
+  checkBytes(history, `the payload of ${id}`, payloadJson, payloadOf(history.namespace, seen.requestId, seen.n));
+  const saved = seen.checkpoints.filter(({ atMs }) => atMs < sentMs).map(({ fence }) => fence);
+  const fenceMin = Math.max(startsWithCheckpoint(seen.n) ? 0 : -1, ...saved);
+  const fence = checkpointJson === "" ? -1 : Number(/^\{"fence":(\d+)/.exec(checkpointJson)?.[1] ?? 0);
+  if (fence < fenceMin) history.faults.push(`J1: the checkpoint of ${id} with fence ${fenceMin} is lost`);
+  if (fence >= 0) checkBytes(history, `the checkpoint of ${id}`, checkpointJson, checkpointOf(history, seen.n, fence));
+}
+
+function checkBytes(history: History, what: string, json: string, expected: object): void {
+  const difference = differenceOf(json, JSON.stringify(expected));
+  if (difference !== undefined) history.faults.push(`J2: ${what} ${difference}`);
+}
+
+/** The number of jobs that one call reads. */
+const jobsPerRead = 250;
 
 /** After a restart: resolves unknown outcomes by repeating requests with the same request ID, then checks every job. */
 export async function examine(client: CorvoClient, history: History): Promise<void> {
   for (const [requestId, numbers] of [...history.unknown]) await add(client, history, requestId, numbers);
   const ids = [...history.jobs.keys()];
-  const found = new Set<string>();
-  for (let at = 0; at < ids.length; at += 1000) {
-    for (const job of await client.jobs(ids.slice(at, at + 1000))) {
-      found.add(job.id);
+  const found = new Map<string, string>();
+  for (let at = 0; at < ids.length; at += jobsPerRead) {
+    for (const job of await client.jobs(ids.slice(at, at + jobsPerRead))) {
+      found.set(job.id, job.queue);
       const seen = history.jobs.get(job.id);
       if (!seen) continue;
-      const payload = JSON.parse(job.payloadJson) as { n: number };
-      if (payload.n !== seen.n) history.faults.push(`J2: the payload of ${job.id} was ${seen.n} and is ${payload.n}`);
+      checkValues(history, job, performance.now());
+      if (seen.goneAtMs !== undefined) history.faults.push(`J7: ${job.id} was gone and is in state ${job.state}`);
       if (seen.acks > 0 && job.state !== "completed")
         history.faults.push(`J4: ${job.id} was acknowledged as completed and is in state ${job.state}`);
-      if (seen.acks > 0 && job.resultJson !== JSON.stringify({ n: seen.n }))
-        history.faults.push(`J1: the result of ${job.id} is ${job.resultJson}`);
-      if (job.state === "completed" && seen.acks === 0 && !seen.ackUnknown)
+      if (job.state !== "completed") continue;
+      checkBytes(history, `the result of ${job.id}`, job.resultJson, resultOf(history, seen.n));
+      if (seen.acks === 0 && !seen.ackUnknown)
         history.faults.push(`J2: ${job.id} is completed and nobody acknowledged it`);
     }
   }
-  for (const id of ids) if (!found.has(id)) history.faults.push(`J1: ${id} (job ${history.jobs.get(id)?.n}) is lost`);
-  const counted = (await client.queues()).filter(({ name }) => name === queue);
-  const held = counted.reduce((sum, { enqueued }) => sum + Number(enqueued), 0);
-  if (held !== ids.length) history.faults.push(`J2: the queues hold ${held} jobs, ${ids.length} were added`);
+  for (const [id, { n, mayBeGone }] of history.jobs) {
+    if (found.has(id)) continue;
+    if (mayBeGone) history.gone(id);
+    else history.faults.push(`J1: ${id} (job ${n}) is lost`);
+  }
+  for (const { name, enqueued } of await client.queues()) {
+    const expected = [...found.values()].filter((queue) => queue === name).length;
+    // Jobs may have expired since they were read.
+    if (name === queues.expiring ? enqueued > expected : enqueued !== expected)
+      history.faults.push(`J2: the queue ${name} counts ${enqueued} jobs, but ${expected} were found`);
+  }
 }
 
 /** Checks that the client of one namespace can read none of the jobs that other namespaces have added. */
@@ -164,5 +274,6 @@ export async function examineIsolation(client: CorvoClient, history: History, al
   for (let at = 0; at < ids.length; at += 1000)
     for (const job of await client.jobs(ids.slice(at, at + 1000))) history.shown(job.id, JSON.parse(job.payloadJson));
   for (const { name } of await client.queues())
-    if (name !== queue) history.faults.push(`J6: the queue ${name} appeared in ${history.namespace}`);
+    if (!Object.values(queues).includes(name))
+      history.faults.push(`J6: the queue ${name} appeared in ${history.namespace}`);
 }
