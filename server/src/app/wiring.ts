@@ -36,6 +36,7 @@ import { IndexWaits } from "../rpc/index-waits.js";
 import { openLimits } from "../rpc/open-limits.js";
 import { ReadTurns } from "../rpc/read-turns.js";
 import type { NodeDeps } from "../shards/deps.js";
+import { DiskUsageMeter } from "../shards/disk-usage.js";
 import { DependentCluster, FirstShardCopy } from "../shards/first-shard.js";
 import { ShardLoads } from "../shards/loads.js";
 import { NamespaceShards } from "../shards/namespaces.js";
@@ -112,7 +113,9 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   });
   const codeqMetrics = new CodeqMetrics(engines);
   const nowMs = nowOf(options);
-  const node: NodeDeps = { options, log, clock, shards, namespaces, membership, reports };
+  const diskUsage = new DiskUsageMeter(shards, options);
+  await diskUsage.measure();
+  const node: NodeDeps = { options, log, clock, shards, namespaces, membership, reports, diskUsage };
   const codeqParts = {
     codeq: new CodeqAccess(options.codeq, nowMs, guard, codeqMetrics),
     codeqMetrics,
@@ -170,7 +173,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     ofShards,
     close() {
       for (const { services } of ofShards) services.bulkRunner.stop();
-      for (const part of [spreading, firstCopy, loads]) void part?.close();
+      for (const part of [spreading, firstCopy, loads, diskUsage]) void part?.close();
     },
   };
 }

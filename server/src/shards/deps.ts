@@ -5,6 +5,7 @@ import type { Membership } from "../cluster/membership.js";
 import type { NodeReports } from "../cluster/node-reports.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
+import type { DiskUsageMeter } from "./disk-usage.js";
 import type { NamespaceShards } from "./namespaces.js";
 import type { Shards } from "./open.js";
 
@@ -18,4 +19,5 @@ export interface NodeDeps {
   readonly membership?: Membership;
   /** What each node has reported about itself. */
   readonly reports: NodeReports;
+  readonly diskUsage: DiskUsageMeter;
 }

@@ -67,7 +67,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Only {{ $value | humanizePercentage }} of the data disk of {{ $labels.instance }} is free."
-          description: "When the disk is full, new jobs are rejected. Enlarge the disk, or purge finished jobs."
+          description: "When the disk is full, new jobs are rejected. Run corvo status to see whether a backlog or finished jobs use the space."
           runbook_url: docs/operations/troubleshooting.md#the-disk-is-filling-up
 
       # At the memory limit, every finished job makes room for another one, so the gauge keeps changing.

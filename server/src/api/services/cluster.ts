@@ -12,6 +12,7 @@ import type { HandlerContext as ConnectContext } from "@connectrpc/connect";
 import type { Reads } from "@corvo/engine";
 import {
   ClusterService,
+  type DiskUsageSchema,
   type GetClusterStatusResponseSchema,
   ListWorkersResponseSchema,
   type ShardStatusSchema,
@@ -29,6 +30,7 @@ import { nodeStatus } from "../../monitoring/health.js";
 import { command } from "../../rpc/commands.js";
 import { namespaceName, readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
+import type { DiskUsage } from "../../shards/disk-usage.js";
 import { leaderChanges, leaderName, leaderSince, nodeRows } from "../../shards/node-status.js";
 import { sumOver } from "../../shards/shard.js";
 import { callOf } from "../../util/call-context.js";
@@ -128,12 +130,23 @@ export function clusterStatus(
       who?.ownsServerSettings ? total(({ engine }) => engine.liveJobs) : liveJobsOf(readsOf(deps, call)),
     ),
     stateBytes: BigInt(total(({ engine }) => engine.stateBytes)),
+    diskUsage: who === undefined || who.ownsServerSettings ? diskUsageMessage(deps.diskUsage.read()) : undefined,
+    defaultRetention: {
+      completedMs: BigInt(options.retentionByState.completedMs),
+      deadMs: BigInt(options.retentionByState.deadMs),
+      cancelledMs: BigInt(options.retentionByState.cancelledMs),
+      maxBytes: BigInt(options.retentionBytesMax),
+    },
     sqliteMirror: searchIndexStatus(deps.replica.engine.appliedIndex, deps.view),
     shards: shards.length > 1 ? shards.length : 0,
     groups: showsShards
       ? deps.namespaces.byShard().map((names, shard) => shardStatus(shard, showsNames ? names : [], deps))
       : [],
   };
+}
+
+function diskUsageMessage(usage: DiskUsage): MessageInitShape<typeof DiskUsageSchema> {
+  return Object.fromEntries(Object.entries(usage).map(([use, bytes]) => [`${use}Bytes`, BigInt(bytes)]));
 }
 
 function shardStatus(

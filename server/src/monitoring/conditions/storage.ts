@@ -3,7 +3,7 @@ import type { NodeDeps } from "../../shards/deps.js";
 import { sumOver } from "../../shards/shard.js";
 import type { Condition } from "./condition-log.js";
 
-type Observed = Pick<NodeDeps, "shards" | "options" | "reports" | "clock" | "namespaces">;
+type Observed = Pick<NodeDeps, "shards" | "options" | "reports" | "diskUsage" | "clock" | "namespaces">;
 
 const mebibyte = 1024 * 1024;
 /** Disk space is low when less than this is free, and also less than `lowShare` of the disk. */
@@ -11,18 +11,25 @@ const lowBytes = 2048 * mebibyte;
 const lowShare = 0.2;
 const hangingMs = 3000;
 
-export function* diskSpace({ shards, options, reports }: Observed): Generator<Condition> {
+export function* diskSpace({ shards, options, reports, diskUsage }: Observed): Generator<Condition> {
   const { freeBytes, totalBytes } = reports.diskSpace();
   const runbook = "docs/operations/troubleshooting.md#the-disk-is-filling-up";
-  const hint = "free up space, enlarge the disk, or delete finished jobs, including dead ones, with corvo purge";
-  if (freeBytes < Math.min(lowBytes, lowShare * totalBytes))
+  const isLow = freeBytes < Math.min(lowBytes, lowShare * totalBytes);
+  const isFull = shards.some(({ isDiskFull }) => isDiskFull);
+  if (!isLow && !isFull) return;
+  const { unfinished, finished } = diskUsage.read();
+  const hint =
+    unfinished > finished
+      ? "free up space, enlarge the disk, start more workers, or delete a backlog that you do not need with corvo clear"
+      : "free up space, enlarge the disk, or delete finished jobs, including dead ones, with corvo purge";
+  if (isLow)
     yield {
       starts: "disk space is low",
       ends: "disk space is no longer low",
       level: "warn",
       facts: { data_dir: options.dataDir, free_mib: Math.floor(freeBytes / mebibyte), hint, runbook },
     };
-  if (shards.some(({ isDiskFull }) => isDiskFull))
+  if (isFull)
     yield {
       starts: "disk full; rejecting new jobs, but serving other requests while the reserved space lasts",
       ends: "disk space is available again; accepting new jobs",

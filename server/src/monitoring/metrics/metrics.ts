@@ -101,10 +101,11 @@ export class Metrics {
     );
     gauge(
       "corvo_state_bytes",
-      "Memory used by unfinished jobs, in bytes. This counts against --max-memory.",
+      "Memory used by unfinished jobs, in bytes, without the large payloads that stay on disk. This counts against --max-memory.",
       totalOf(source, ({ engine }) => engine.stateBytes),
     );
     this.namespaceGauge(source);
+    this.diskUsageGauge(source);
     gauge(
       "corvo_live_jobs",
       "Number of jobs that have not finished yet.",
@@ -386,8 +387,10 @@ export class Metrics {
     counter("corvo_log_entries_total", "Entries written to the Raft log.", () => sumOf(({ log }) => log.entries));
     counter("corvo_log_written_bytes_total", "Bytes written to the Raft log.", () => sumOf(({ log }) => log.bytes));
     gauge("corvo_log_bytes", "Size of the Raft log on disk, in bytes.", () => sumOf(({ logBytes }) => logBytes));
-    gauge("corvo_archive_bytes", "Size of the archive of finished jobs on disk, in bytes.", () =>
-      sumOver(shards, ({ archive }) => archive.bytes),
+    gauge(
+      "corvo_archive_bytes",
+      "Disk space used by the archive, which holds finished jobs and large payloads, in bytes.",
+      () => sumOver(shards, ({ archive }) => archive.bytes),
     );
     gauge("corvo_sqlite_mirror_lag_updates", "Number of changes waiting to be written to the search index.", () =>
       sumOver(shards, ({ view }) => Math.ceil(view?.backlog ?? 0)),
@@ -438,6 +441,19 @@ export class Metrics {
         series.inc(read());
       }
     };
+  }
+
+  private diskUsageGauge({ diskUsage }: MetricsDeps): void {
+    const usage = new Gauge({
+      name: "corvo_disk_usage_bytes",
+      help: "Disk space used in the data directory, in bytes. The uses are unfinished (large payloads), finished, reclaimable (deleted and expired jobs), log, snapshot, search_index and reserved.",
+      labelNames: ["use"],
+      registers: [this.registry],
+    });
+    atScrape(usage, () => {
+      const { searchIndex, ...others } = diskUsage.read();
+      for (const [use, bytes] of Object.entries({ ...others, search_index: searchIndex })) usage.set({ use }, bytes);
+    });
   }
 
   private namespaceGauge({ shards, namespaces }: MetricsDeps): void {

@@ -28,7 +28,7 @@ async function scrape(queues: MeasuredQueue[], workers: WorkerRecord[]): Promise
 
 test("100,000 queues leave turns of the event loop to others, and all jobs are counted", async () => {
   const queues = Array.from({ length: 100_000 }, (_, i) => ({
-    record: { ...noJobs, name: `q${i}`, pending: 2 } as QueueRecord,
+    record: { ...noJobs, name: `q${i}`, pending: 2, unfinishedBytes: 3, finishedBytes: 0 } as QueueRecord,
     totals: i < 500 ? new QueueTotals() : undefined,
     oldestMs: [],
     readySinceMs: nowMs - i,
@@ -39,6 +39,7 @@ test("100,000 queues leave turns of the event loop to others, and all jobs are c
   expect(text).toContain('corvo_jobs{state="pending"} 200000\n');
   expect(text).toContain('corvo_queue_jobs{queue="q499",state="pending"} 2\n');
   expect(text).toContain('corvo_queue_jobs{queue="_other",state="pending"} 199000\n');
+  expect(text).toContain('corvo_queue_disk_bytes{queue="_other",jobs="unfinished"} 298500\n');
   expect(text).toContain('corvo_queue_latency_seconds{queue="_other"} 99.999\n');
   // The first 20 queues use up the scrape's share of simulated jobs.
   expect(text).toContain('corvo_queue_demand{queue="q19"} 1001\ncorvo_queue_demand{queue="q20"} 51\n');

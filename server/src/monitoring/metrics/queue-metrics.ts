@@ -43,6 +43,10 @@ const families = {
     "gauge",
     `Number of jobs, by queue and state. The ${measuredQueuesMax} oldest queues of each shard are reported by name, and the rest are summed as ${otherQueues}.`,
   ],
+  corvo_queue_disk_bytes: [
+    "gauge",
+    "Disk space used by the queue's finished jobs, and by the large payloads, checkpoints and results of its unfinished jobs, in bytes.",
+  ],
   corvo_queue_oldest_seconds: ["gauge", "Age of the oldest job in each queue and state, in seconds."],
   corvo_queue_latency_seconds: [
     "gauge",
@@ -75,8 +79,9 @@ const families = {
 type Family = keyof typeof families;
 
 const states = ["pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled"] as const;
-type JobCounts = Record<(typeof states)[number], number>;
-const noJobs = (): JobCounts => Object.fromEntries(states.map((state) => [state, 0])) as JobCounts;
+const summed = [...states, "unfinishedBytes", "finishedBytes"] as const;
+type JobCounts = Record<(typeof summed)[number], number>;
+const noJobs = (): JobCounts => Object.fromEntries(summed.map((field) => [field, 0])) as JobCounts;
 
 /** For `corvo_workers_active`. */
 const activeMs = 300_000;
@@ -103,6 +108,8 @@ class Page {
 
   addQueue(queue: string, jobs: JobCounts, totals: QueueTotals): void {
     for (const state of states) this.add("corvo_queue_jobs", `${queue},state="${state}"`, jobs[state]);
+    for (const kind of ["unfinished", "finished"] as const)
+      this.add("corvo_queue_disk_bytes", `${queue},jobs="${kind}"`, jobs[`${kind}Bytes`]);
     for (const event of ["enqueued", "completed", "failed", "dead"] as const)
       this.add(`corvo_queue_${event}_total`, queue, totals[event]);
     this.add("corvo_queue_lease_expiries_total", queue, totals.leaseExpiries);
@@ -153,7 +160,7 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
       const { record, totals } = measured;
       for (const sum of totals === undefined ? [all, others] : [all]) {
         sum.queues++;
-        for (const state of states) sum.jobs[state] += record[state];
+        for (const field of summed) sum.jobs[field] += record[field];
       }
       if (totals !== undefined) {
         const queue = labelOf(record.name);

@@ -1,0 +1,90 @@
+// Finds out what uses the space in this node's data directory, for the cluster status and the metrics. It counts the blocks
+// that files really take, because compacted archive segments are sparse.
+//
+// The archive knows its own size. The other files are measured in the background, so that a status request never waits
+// for a disk that hangs.
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { repeat } from "@corvo/protocol";
+import type { ServerOptions } from "../config/options.js";
+import { optionsOfShard } from "../config/shard-directories.js";
+import { sharedRun } from "../util/shared-run.js";
+import { detach } from "../util/uncaught.js";
+import { type Shard, sumOver } from "./shard.js";
+
+const measureEveryMs = 10_000;
+
+/** The bytes of each use. `DiskUsage` in cluster.proto describes them. */
+export type DiskUsage = Record<
+  "unfinished" | "finished" | "reclaimable" | "log" | "snapshot" | "searchIndex" | "reserved",
+  number
+>;
+
+type FileUsage = Pick<DiskUsage, "log" | "snapshot" | "searchIndex" | "reserved">;
+
+export class DiskUsageMeter {
+  readonly close: () => void;
+  private files: readonly FileUsage[] = [];
+
+  /** Measures the files now. That also happens every 10 seconds. */
+  readonly measure = sharedRun(async () => {
+    this.files = await Promise.all(
+      this.shards.map((shard) => measureFiles(optionsOfShard(this.options, shard.number).dataDir, shard)),
+    );
+  });
+
+  constructor(
+    private readonly shards: readonly Shard[],
+    private readonly options: ServerOptions,
+  ) {
+    this.close = repeat(options.clock, measureEveryMs, () => detach("measuring the disk usage", this.measure()));
+  }
+
+  /** Returns the usage of all shards together. */
+  read(): DiskUsage {
+    const archives = this.shards.map(archiveUsage);
+    return {
+      unfinished: sumOver(archives, ({ unfinished }) => unfinished),
+      finished: sumOver(archives, ({ finished }) => finished),
+      reclaimable: sumOver(archives, ({ reclaimable }) => reclaimable),
+      log: sumOver(this.files, ({ log }) => log),
+      snapshot: sumOver(this.files, ({ snapshot }) => snapshot),
+      searchIndex: sumOver(this.files, ({ searchIndex }) => searchIndex),
+      reserved: sumOver(this.files, ({ reserved }) => reserved),
+    };
+  }
+}
+
+function archiveUsage({ archive, replica }: Shard): Pick<DiskUsage, "unfinished" | "finished" | "reclaimable"> {
+  const { unfinishedBytes, finishedBytes } = replica.engine.archiveUsage;
+  const liveBytes = unfinishedBytes + finishedBytes;
+  const reclaimable = Math.max(0, sumOver(archive.segments(), (number) => archive.storedBytes(number)) - liveBytes);
+  // The rest of the files consists of indexes and partly used blocks, which count towards the jobs that need them.
+  const scale = liveBytes === 0 ? 0 : Math.max(1, (archive.bytes - reclaimable) / liveBytes);
+  return { unfinished: Math.round(scale * unfinishedBytes), finished: Math.round(scale * finishedBytes), reclaimable };
+}
+
+async function measureFiles(dataDir: string, { stores }: Shard): Promise<FileUsage> {
+  const logFiles = await allocatedIn(join(dataDir, "log"));
+  // The other space of the log's files is filled with zeros in advance.
+  const log = Math.min(logFiles, stores.log.bytes);
+  return {
+    log: log + (await allocatedIn(join(dataDir, "log-level"))),
+    snapshot: await allocatedIn(join(dataDir, "snapshots")),
+    searchIndex: await allocatedIn(join(dataDir, "view")),
+    reserved: logFiles - log + (await allocated(join(dataDir, "snapshots/archive/reserve"))),
+  };
+}
+
+/** Returns the space that the files directly in a directory take. It uses one thread at a time, which the log needs too. */
+async function allocatedIn(directory: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(directory).catch(() => [])) bytes += await allocated(join(directory, name));
+  return bytes;
+}
+
+/** Files come and go all the time, so one that is missing counts as empty. */
+async function allocated(path: string): Promise<number> {
+  const found = await stat(path).catch(() => undefined);
+  return found?.isFile() ? 512 * found.blocks : 0;
+}
