@@ -21,3 +21,21 @@ export function parseDurationMs(text: string): number | undefined {
     total += Number(number) * unitMs[unit];
   return total;
 }
+
+/** Like `parseDurationMs`, but for long periods, which may start with a number of days, as in `30d` or `1d12h`. */
+export function parsePeriodMs(text: string): number | undefined {
+  const [, days, rest] = /^(?:(\d{1,5})d)?(.*)$/s.exec(text) as string[];
+  const ms = days !== undefined && rest === "" ? 0 : parseDurationMs(rest);
+  return ms === undefined ? undefined : Math.round(Number(days ?? 0) * 86_400_000 + ms);
+}
+
+/** Writes a period without rounding, so that `parsePeriodMs` reads it back: `30d`, `1h30m` or `0s`. */
+export function periodText(ms: number): string {
+  let text = "";
+  let left = ms;
+  for (const [unit, size] of Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 })) {
+    if (left >= size) text += `${Math.floor(left / size)}${unit}`;
+    left %= size;
+  }
+  return text || "0s";
+}

@@ -1,8 +1,9 @@
 // Parses search conditions that people type, such as `age>1d`, into a job filter.
-import { parseDurationMs } from "./duration.js";
+import { parseDurationMs, parsePeriodMs, periodText } from "./duration.js";
 import { closest } from "./similar.js";
 
-export { closest, parseDurationMs };
+export { parseSize, sizeText } from "./size.js";
+export { closest, parseDurationMs, parsePeriodMs, periodText };
 
 /** An invalid search condition. `message` says what is wrong, and `hint` says what to write instead. */
 export class WhereError extends Error {

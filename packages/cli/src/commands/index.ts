@@ -41,6 +41,7 @@ import { listJobs, search } from "./search.js";
 import { seedGroup } from "./seed.js";
 import { server } from "./server.js";
 import { status } from "./status.js";
+import { retentionGroup, textIndex } from "./storage.js";
 import { subscriptionGroup } from "./subscriptions.js";
 import { top } from "./top.js";
 import { cacheGroup, usage } from "./usage.js";
@@ -76,6 +77,8 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
     destroy,
     ...["concurrency", "depth"].map(declared),
     throttle,
+    retentionGroup,
+    textIndex,
   ],
   "Flow control": [limits, limitGroup, groups, declared("weight"), declared("group-depth"), ageing, demand],
   "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup],

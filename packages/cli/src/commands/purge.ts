@@ -9,7 +9,7 @@ export const purge = rpcCommand("purgeJobs", {
   examples: ["corvo purge", "corvo purge --older-than 24h --yes", "corvo purge --older-than 0s --yes"],
   notes: [
     "This deletes completed, dead and cancelled jobs in all namespaces, and reclaims the space of jobs that were deleted earlier. It requires the admin role, and it works even when the disk is full.",
-    "Some old jobs may remain, because Corvo stores many finished jobs in each file and deletes a file only when all its jobs are old enough. With --older-than, you are asked to confirm, and scripts must pass --yes.",
+    "Without --older-than, only jobs whose retention has expired are deleted. With it, the age applies whatever a queue's own retention is. You are then asked to confirm, and scripts must pass --yes.",
   ],
   overrides: { older_than: { kind: "duration", optional: true } },
   confirm({ session, flags }) {
@@ -21,8 +21,7 @@ export const purge = rpcCommand("purgeJobs", {
   after({ completed, dead, cancelled }, { session, flags }) {
     if (completed + dead + cancelled === 0 && !deletesAll(flags))
       session.hint(
-        "the server deletes only whole files, oldest first, so one job that has to stay keeps the space of many others. " +
-          "To free more, make a backup and purge with a shorter --older-than, which also deletes dead jobs",
+        "see what uses the disk with corvo status and corvo queues, and shorten one queue's retention with corvo retention set",
       );
   },
 });

@@ -9,8 +9,9 @@ import { guardQueueName, listQueues, rejectWildcard } from "../input/queues.js";
 import { deadlineMs } from "../input/values.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
-import { plural, shortDuration } from "../text/format.js";
+import { byteText, plural, shortDuration } from "../text/format.js";
 import { rpcCommand } from "./rpc-command.js";
+import { retentionText } from "./storage.js";
 
 /** How often `corvo drain` checks the number of running jobs. */
 const pollMs = 500;
@@ -39,6 +40,7 @@ export const queues = rpcCommand("listQueues", {
   examples: ["corvo queues"],
   notes: [
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
+    "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",
     "Admins see the queues of all namespaces. On a sharded server, they see one namespace at a time, selected with --namespace.",
   ],
   omit: ["trend"],
@@ -53,6 +55,8 @@ export const queues = rpcCommand("listQueues", {
       { title: "CREATED", value: (queue) => session.time(queue.created_at), wide: true },
       { title: "LIMITS", value: limitsOf, spare: true },
       { title: "OLDEST", value: (queue) => session.time(queue.oldest_pending_at), spare: true },
+      { title: "DISK", value: diskOf, right: true, spare: true },
+      { title: "RETENTION", value: (queue) => retentionText(queue.retention) || "-", wide: true },
     ],
   }),
   async after(found, { session }) {
@@ -61,6 +65,10 @@ export const queues = rpcCommand("listQueues", {
     await noteIfSharded(session);
   },
 });
+
+function diskOf({ unfinished_bytes = 0, finished_bytes = 0 }: Queue): string {
+  return unfinished_bytes + finished_bytes === 0 ? "-" : byteText(unfinished_bytes + finished_bytes);
+}
 
 function limitsOf(queue: Queue): string {
   const limits: string[] = [];

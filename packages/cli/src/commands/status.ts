@@ -1,10 +1,11 @@
 // `corvo status` prints a short overview of the server, its queues and anything that needs attention.
 
-import type { Attention } from "@corvo/gen/corvo/rest-types.js";
+import type { Attention, DiskUsage } from "@corvo/gen/corvo/rest-types.js";
 import type { Client } from "../core/client.js";
 import type { CommandSpec } from "../core/command.js";
 import { noteHiddenNamespaces } from "../output/shards.js";
 import { printTable } from "../output/table.js";
+import { byteText } from "../text/format.js";
 import { encodeObject, RawJson } from "../text/json.js";
 import { queueColumns } from "./queues.js";
 
@@ -14,9 +15,26 @@ async function attentionOf(client: Client): Promise<Attention[]> {
   return response?.body.state?.attention?.items ?? [];
 }
 
+/** Lists what uses the disk, largest first. */
+function diskText(usage: DiskUsage): string {
+  const uses = Object.entries({
+    "unfinished jobs": usage.unfinished_bytes,
+    "finished jobs": usage.finished_bytes,
+    "waiting to be freed": usage.reclaimable_bytes,
+    log: usage.log_bytes,
+    snapshots: usage.snapshot_bytes,
+    "search index": usage.search_index_bytes,
+    reserved: usage.reserved_bytes,
+  })
+    .filter(([, bytes]) => bytes > 0)
+    .sort(([, a], [, b]) => b - a);
+  const total = uses.reduce((sum, [, bytes]) => sum + bytes, 0);
+  return `${byteText(total)} (${uses.map(([use, bytes]) => `${use} ${byteText(bytes)}`).join(", ")})`;
+}
+
 export const status: CommandSpec = {
   name: "status",
-  summary: "show the state of the server and its queues",
+  summary: "show the state of the server, its disk usage and its queues",
   examples: ["corvo status"],
   watch: true,
   async run(session) {
@@ -50,6 +68,7 @@ export const status: CommandSpec = {
       node.live_jobs !== undefined && `Live jobs: ${node.live_jobs}`,
     ].filter(Boolean);
     if (more.length > 0) session.line(more.join("  "));
+    if (node.disk_usage) session.line(`Disk: ${diskText(node.disk_usage)}`);
     for (const { message } of attention) session.line(c.yellow(`Needs attention: ${message}`));
     session.line("");
     const rows = queues.body;

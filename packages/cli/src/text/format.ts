@@ -24,8 +24,9 @@ export function age(time: string, nowMs: number): string {
 
 const mib = 1024 ** 2;
 
-/** Formats a size, for example as `12 MiB` or `1.5 GiB`. */
+/** Formats a size, for example as `300 KiB`, `12 MiB` or `1.5 GiB`. */
 export function byteText(bytes: number): string {
+  if (bytes < mib) return bytes < 1024 ? `${bytes} B` : `${Math.floor(bytes / 1024)} KiB`;
   return bytes < 1024 * mib ? `${Math.floor(bytes / mib)} MiB` : `${(bytes / 1024 / mib).toFixed(1)} GiB`;
 }
 
