@@ -24,6 +24,7 @@ import { clusterSummary, namespaceList } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { clock, msOf } from "../../words/time.js";
 import { BackupButton } from "./backup.js";
+import { DiskUsage } from "./disk-usage.js";
 
 const { getClusterStatus, transferLeadership } = ClusterService.method;
 const backup = corvo("backup", "corvo.backup");
@@ -70,6 +71,7 @@ export default function ClusterPage() {
             />
           )}
           <Facts cluster={cluster} />
+          {cluster.diskUsage && <DiskUsage nodeId={cluster.nodeId} usage={cluster.diskUsage} />}
         </>
       )}
       {asks && cluster && <TransferDialog cluster={cluster} onClose={() => setAsks(false)} />}

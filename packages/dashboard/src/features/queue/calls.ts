@@ -1,8 +1,11 @@
 // The API calls that change one queue.
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SchedulingService } from "@corvo/gen/corvo/v1/scheduling_pb.js";
+import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
+import { periodText, sizeText } from "@corvo/sdk/where";
 import { type Call, call } from "../../api/call.js";
 import { corvo, flag } from "../../api/shell.js";
+import { finishedStates, type RetentionChange } from "../../words/retention.js";
 
 const { method } = QueueService;
 
@@ -38,3 +41,20 @@ export const setAgeing = (name: string, seconds: number): Call =>
   );
 export const setWeight = (name: string, group: string, weight: number): Call =>
   call(scheduling.setGroupWeight, { name, group, weight }, corvo("weight", name, group, weight));
+
+const storage = StorageService.method;
+
+export function setRetention(name: string, change: RetentionChange): Call {
+  const { maxBytes } = change;
+  const flags = [
+    ...finishedStates.flatMap(({ state, field }) =>
+      change[field] === undefined ? [] : flag(state, periodText(Number(change[field]))),
+    ),
+    ...(maxBytes === undefined ? [] : flag("max-size", maxBytes === 0n ? "none" : sizeText(Number(maxBytes)))),
+  ];
+  return call(storage.setRetention, { name, ...change }, corvo("retention", "set", name, ...flags));
+}
+export const removeRetention = (name: string): Call =>
+  call(storage.removeRetention, { name }, corvo("retention", "reset", name));
+export const setTextIndex = (name: string, enabled: boolean): Call =>
+  call(storage.setTextIndex, { name, enabled }, corvo("text-index", name, enabled ? "on" : "off"));

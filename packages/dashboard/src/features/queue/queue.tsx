@@ -40,6 +40,7 @@ import { useQueueActions } from "./actions.js";
 import * as calls from "./calls.js";
 import { Demand, FlowControl } from "./flow-control.js";
 import { Limits } from "./limits.js";
+import { Storage } from "./storage.js";
 
 export default function QueuePage({ params: { name } }: PageProps) {
   const queues = useWatched("queues");
@@ -157,6 +158,7 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
           <Workers workers={workers} />
         </div>
       </section>
+      <Storage queue={queue} />
     </>
   );
 }

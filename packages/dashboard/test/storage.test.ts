@@ -1,0 +1,38 @@
+// An operator finds the queue that fills the disk, and shortens its retention.
+import { expect, it } from "vitest";
+import { expectAccessible, open } from "./browser.js";
+import { serveDemo } from "./demo.js";
+import { confirm } from "./steps.js";
+
+it("leads from the disk usage to the largest queue, and asks before a shorter retention deletes jobs", async () => {
+  const { ui, rest } = await serveDemo();
+  for (let i = 0; i < 10; i++) await rest.add("videos", { payload: "x".repeat(200_000) });
+  const { page, faults } = await open(`${ui}cluster`);
+  const largest = page.locator(".disk-share").getByRole("link").first();
+  await expect.poll(() => largest.textContent()).toBe("videos");
+  await largest.click();
+  const storage = page.getByRole("region", { name: "Storage" });
+  await storage.getByText("2 MB").waitFor();
+
+  const save = async (label: string, text: string) => {
+    await page.getByRole("button", { name: "Edit: Retention" }).click();
+    await page.getByRole("textbox", { name: label }).fill(text);
+    await page.keyboard.press("Enter");
+  };
+  await save("Keep dead jobs for", "30d");
+  await storage.getByText("30d", { exact: true }).waitFor();
+  await save("Size limit", "10GB");
+  await page.getByText("This deletes the oldest finished jobs beyond 10GB").waitFor();
+  expect((await rest.get("queues/videos")).json.retention).toEqual({ dead_ms: 30 * 86_400_000 });
+  await confirm(page);
+  await page.getByRole("button", { name: "Turn on" }).click();
+  await storage.getByText("The index is on.").waitFor();
+  expect((await rest.get("queues/videos")).json).toMatchObject({ text_index: true, retention: { max_bytes: 1e10 } });
+  await expectAccessible(page);
+
+  await page.getByRole("button", { name: "Use defaults" }).click();
+  await page.getByText("This deletes dead jobs older than 7d").waitFor();
+  await confirm(page);
+  expect((await rest.get("queues/videos")).json.retention).toBeUndefined();
+  expect(faults).toEqual([]);
+});
