@@ -21,7 +21,10 @@ Usage: npm run demo -- [flags]
 
   --jobs N      number of deliveries to enqueue (env: CORVO_DEMO_JOBS; default: 50000)
   --nodes N     number of servers: 1, 3 or 5; in a cluster, the demo kills the leader (default: 1)
+  --backlog     enqueue all deliveries before the workers take any, with a --max-memory that is smaller than this backlog
   -h, --help    show this help
+
+With --backlog, the server is killed one more time while it holds the whole backlog. The backlog needs at least 2,000 deliveries.
 
 After each kill, the progress line shows how long it took until a write was acknowledged again. The demo takes a few minutes on two
 cores, and gives up if no job is completed for a minute. The servers listen on free ports on this machine. Their data is kept in a temporary
@@ -31,11 +34,16 @@ sequence was violated.
 
 const killsWanted = 3;
 const workers = 2;
+const mib = 1024 * 1024;
+/** A server needs this much memory for a few jobs, and more for the record and the idempotency key of each further job. */
+const memoryBytes = { base: 12 * mib, perJob: 1000 };
+const backlogJobsMin = 2000;
 const queue = "demo.webhooks";
 
 const options = {
   jobs: { type: "string", default: process.env.CORVO_DEMO_JOBS ?? "50000" },
   nodes: { type: "string", default: "1" },
+  backlog: { type: "boolean", default: false },
 };
 main(demo, { help, options });
 
@@ -43,6 +51,9 @@ async function demo(values) {
   const jobs = whole("jobs", values.jobs);
   const count = whole("nodes", values.nodes);
   if (![1, 3, 5].includes(count)) throw new Error(`--nodes must be 1, 3 or 5, not ${count}`);
+  if (values.backlog && jobs < backlogJobsMin)
+    throw new Error(`--backlog needs --jobs ${backlogJobsMin} or more to exceed the memory limit, not ${jobs}`);
+  const memoryMiB = values.backlog ? Math.ceil((memoryBytes.base + jobs * memoryBytes.perJob) / mib) : 0;
   await ensureBuilt();
   const { deliveries, digest, Report } = await import("./demo/deliveries.mjs");
   const { connect } = await import("@corvo/sdk");
@@ -54,17 +65,19 @@ async function demo(values) {
   const children = new Set();
   let producer;
   try {
-    const nodes = await Nodes.start(count, home, children);
+    const nodes = await Nodes.start(count, home, children, values.backlog ? ["--max-memory", `${memoryMiB}MiB`] : []);
     const url = nodes.urls.join(",");
     const notes = Array.from({ length: workers }, (_, i) => join(home, `worker-${i}.notes`));
-    const crew = notes.map((file, i) => startWorker(children, [url, file, String(i)]));
     const client = connect({ url, timeoutMs: 60_000, tries: 1000 });
     producer = new Producer(nodes.urls);
     const progress = new Progress();
     const run = { jobs, count, completed: 0, kills: [] };
+    const sent = producer.send(all, jobs, `/api/v1/webhooks/${queue}`);
+    const backlog = values.backlog ? await buildBacklog(run, nodes, sent, producer, progress) : undefined;
+    const crew = notes.map((file, i) => startWorker(children, [url, file, String(i)]));
     const [orders] = await Promise.all([
       placeOrders(client, killsWanted, (burst) => untilKillIsDue(run, burst + 1)),
-      producer.send(all, jobs, `/api/v1/webhooks/${queue}`),
+      sent,
       watch(run, client, producer, progress),
       killLeaders(run, nodes),
     ]);
@@ -89,6 +102,13 @@ async function demo(values) {
     process.stdout.write(
       `${steps} steps of ${orders.length} orders, ${outOfOrder} out of order, at most ${mostAtOnce} at a time per customer (limit: ${concurrency})\n`,
     );
+    if (backlog !== undefined) {
+      const [disk, memory] = [backlog.diskBytes, backlog.memoryBytes].map((bytes) => Math.round(bytes / mib));
+      process.stdout.write(
+        `The backlog had ${disk} MiB on disk and ${memory} MiB in memory (--max-memory ${memoryMiB}MiB)\n`,
+      );
+      if (backlog.diskBytes <= memoryMiB * mib) throw new Error("the backlog was not larger than the memory limit");
+    }
     if (outOfOrder > 0 || mostAtOnce > concurrency) throw new Error("the orders violated a sequence or a limit");
     if (!same) throw new Error("the report differs from the one computed without a queue");
     if (lost > 0 || acceptedTwice > 0)
@@ -100,9 +120,17 @@ async function demo(values) {
   }
 }
 
+/** Waits until all deliveries are enqueued, and kills the leader. Resolves with the size of the backlog after that. */
+async function buildBacklog(run, nodes, sent, producer, progress) {
+  const timer = setInterval(() => progress.show({ ...run, acknowledged: producer.acknowledged }), 100);
+  await sent.finally(() => clearInterval(timer));
+  await killLeader(run, nodes);
+  return await nodes.backlog();
+}
+
 /** Shows the progress until all jobs are completed. */
 async function watch(run, client, producer, progress) {
-  let lastProgress = { completed: 0, seconds: 0 };
+  let lastProgress = { completed: 0, seconds: progress.seconds };
   while (run.completed < run.jobs) {
     await delay(100);
     const queues = await client.queues().catch(() => []);
@@ -122,14 +150,18 @@ async function untilKillIsDue(run, number) {
 async function killLeaders(run, nodes) {
   for (let i = 1; i <= killsWanted; i++) {
     await untilKillIsDue(run, i);
-    const killed = await nodes.killLeader();
-    const startMs = performance.now();
-    if (run.count === 1) await nodes.restart(killed);
-    await nodes.whenWritable();
-    run.kills.push(`${((performance.now() - startMs) / 1000).toFixed(2)} s`);
-    if (run.count > 1) await nodes.restart(killed);
-    await nodes.whenHealthy();
+    await killLeader(run, nodes);
   }
+}
+
+async function killLeader(run, nodes) {
+  const killed = await nodes.killLeader();
+  const startMs = performance.now();
+  if (run.count === 1) await nodes.restart(killed);
+  await nodes.whenWritable();
+  run.kills.push(`${((performance.now() - startMs) / 1000).toFixed(2)} s`);
+  if (run.count > 1) await nodes.restart(killed);
+  await nodes.whenHealthy();
 }
 
 /** Adds the results of these jobs to the report. Returns the IDs of the jobs that exist. */

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { smallFilesEnv } from "../server/test/small-files.js";
-import { scaled } from "./scale.js";
+import { proving, scaled } from "./scale.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -19,3 +19,11 @@ it.each(scaled(["1"], ["1", "3"]))(
     expect(stdout).toMatch(/killed with -9 3 times, next write after [\d.]+ s, [\d.]+ s, [\d.]+ s;/);
   },
 );
+
+it.runIf(proving)("the demo drains a backlog that is larger than the memory limit", { timeout: 600_000 }, async () => {
+  const args = ["tools/demo.mjs", "--jobs", "2000", "--backlog"];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
+  expect(stdout).toMatch(/2,000 acknowledged, 0 lost, \d+ delivered more than once, 0 accepted twice/);
+  expect(stdout).toMatch(/killed with -9 4 times/);
+  expect(stdout).toMatch(/The backlog had \d+ MiB on disk and \d+ MiB in memory/);
+});

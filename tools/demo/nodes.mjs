@@ -20,10 +20,11 @@ export class Nodes {
   }
 
   /** Starts `count` nodes with their data below `home`. `children`: gets each process as long as it runs. */
-  static async start(count, home, children) {
+  static async start(count, home, children, flags = []) {
     const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
     const nodes = addresses.slice(0, count).map((bind, i) => {
       const args = ["--node-id", `node-${i + 1}`, "--bind", bind, "--data-dir", join(home, `node-${i + 1}`)];
+      args.push(...flags);
       if (count > 1) args.push("--raft-bind", addresses[count + i]);
       if (i > 0) args.push("--bootstrap=false", "--join", `http://${addresses[0]}`);
       return { url: `http://${bind}`, args };
@@ -36,6 +37,13 @@ export class Nodes {
 
   get urls() {
     return this.#nodes.map(({ url }) => url);
+  }
+
+  /** Returns the memory and the disk space that the unfinished jobs use, on the node that has the most of them. */
+  async backlog() {
+    const states = await Promise.all(this.urls.map((url) => read(`${url}/api/v1/cluster/status`)));
+    const [most] = states.filter(Boolean).sort((a, b) => b.live_jobs - a.live_jobs);
+    return { memoryBytes: most.state_bytes, diskBytes: most.disk_usage.unfinished_bytes };
   }
 
   /** Kills the leader with -9. Resolves with it when it has ended. */
