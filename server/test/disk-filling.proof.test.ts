@@ -44,7 +44,13 @@ const disks = [
   { diskMiB: 144, fileMiB: 8, shards: 2 },
 ];
 
-const remedies = ["corvo purge", "a shorter retention", "deleting the queue", "a retention for the queue", "a size limit"] as const;
+const remedies = [
+  "corvo purge",
+  "a shorter retention",
+  "deleting the queue",
+  "a retention for the queue",
+  "a size limit",
+] as const;
 
 const rounds = disks
   .flatMap((disk) => loads.map((load) => ({ ...disk, ...load })))

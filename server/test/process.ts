@@ -85,7 +85,10 @@ export const residentBytes = ({ child }: ServerProcess): number =>
 /** Returns the disk space that the files below a directory take, without the holes of sparse files. */
 export function allocatedBytes(dir: string): number {
   const files = readdirSync(dir, { recursive: true, encoding: "utf8" });
-  return files.reduce((sum, file) => sum + 512 * (statSync(join(dir, file), { throwIfNoEntry: false })?.blocks ?? 0), 0);
+  return files.reduce(
+    (sum, file) => sum + 512 * (statSync(join(dir, file), { throwIfNoEntry: false })?.blocks ?? 0),
+    0,
+  );
 }
 
 /** Starts the process without waiting. */

@@ -90,10 +90,11 @@ backup:
   existingClaim: ""
   size: 20Gi
   storageClass: ""
-  # Verifying a backup loads its unfinished jobs into memory, so this defaults to the same `resources` as a node.
+  # Verifying a backup needs as much memory for its unfinished jobs as a node does, so this defaults to the same `resources`.
   resources: {}
 
-# Corvo uses up to half of the memory limit for unfinished jobs. There is no CPU limit, because throttling would delay responses.
+# Corvo uses up to half of the memory limit for unfinished jobs, whose large payloads stay on disk.
+# There is no CPU limit, because throttling would delay responses.
 resources:
   requests:
     cpu: "1"
