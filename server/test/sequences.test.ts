@@ -54,7 +54,8 @@ test("a misspelled field inside a flow is rejected, also in long requests and in
         expect([status, text]).toEqual([400, expect.stringContaining(`jobs[${plainJobs}].flow.${field}`)]);
       }
   const wrongMode = await rest.post("enqueue", { queue: "misspelled", ...inSequence({ mode: "debounce" }) });
-  expect([wrongMode.status, wrongMode.text]).toEqual([400, expect.stringContaining("flow.sequence.mode")]);
+  expect(wrongMode.status).toBe(400);
+  expect(wrongMode.text).toContain("flow.sequence.mode must be one of: append, replace, collect, cancel");
   expect((await rest.get("queues")).text).not.toContain("misspelled");
 });
 
@@ -107,7 +108,7 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   await source.add("ordered", { payload: 1, ...inSequence() });
   await source.add("ordered", { payload: 2, depends_on: [dependency], ...inSequence() });
   await source.post(`jobs/${moved}/move`, { queue: "ordered" });
-  const modes = { replace: { max_delay_ms: 5000 }, collect: { size: 9 }, cancel: {} };
+  const modes = { replace: { max_delay_ms: 90_000 }, collect: { size: 9 }, cancel: {} };
   for (const [mode, more] of Object.entries(modes)) {
     const flow = inSequence({ mode, ...more });
     await source.add(mode, { payload: [1], ...flow });
@@ -116,7 +117,7 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   }
   const file = await source.get("admin/backup?format=json");
   expect(file.text).toContain(
-    '"flow":{"sequence":{"key":"k","mode":"replace","max_delay_ms":5000}},"time_limit_ms":7000',
+    '"flow":{"sequence":{"key":"k","mode":"replace","max_delay_ms":90000}},"time_limit_ms":7000',
   );
   const imported = await target.post("admin/restore?state=pending,scheduled", file.text);
   expect(imported.json).toMatchObject({ restored_jobs: 10 });

@@ -98,6 +98,14 @@ test("a job that may be merged cannot have an option that needs a job of its own
   expect(enqueueBatch({ jobs, batch: { callbackQueue: "r" } })).toContain('cannot be combined with "batch"');
 });
 
+test("the maximum delay of the mode replace cannot be shorter than the job's delay", () => {
+  const debounce = (maxDelayMs: bigint) =>
+    enqueue({ queue: "q", delayMs: 5000n, flow: { sequence: { key: "k", mode: REPLACE, maxDelayMs } } });
+  for (const maxDelayMs of [0n, 5000n]) expect(debounce(maxDelayMs)).toBe(valid);
+  expect(brief(debounce(4999n))).toBe("INVALID_VALUE flow.sequence.max_delay_ms");
+  expect(debounce(60n)).toContain("is 60 ms, which is shorter than the job's delay of 5000 ms");
+});
+
 test("the mode collect needs a size, and an array that fits it", () => {
   const collect = (size: number, payloadJson: string) =>
     enqueue({ queue: "q", payloadJson, flow: { sequence: { key: "k", mode: COLLECT, size } } });

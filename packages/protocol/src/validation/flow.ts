@@ -61,7 +61,14 @@ export function jobFlowViolation(r: EnqueueRequestReader, options: ValidationOpt
   if (mode === SequenceMode.CANCEL) return r.hasEnding ? modeConflict(mode, "ending") : undefined;
   const other = unmergeableOption(r);
   if (other !== undefined) return modeConflict(mode, other);
-  return mode === SequenceMode.COLLECT ? itemsViolation(r, sequence.size) : undefined;
+  return mode === SequenceMode.COLLECT ? itemsViolation(r, sequence.size) : maxDelayViolation(r, sequence.maxDelayMs);
+}
+
+/** With a maximum below the delay, a second request would make the job run earlier instead of postponing it. */
+function maxDelayViolation({ delayMs }: EnqueueRequestReader, maxDelayMs: number): Violation | undefined {
+  if (maxDelayMs === 0 || maxDelayMs >= delayMs) return undefined;
+  const rule = `is ${maxDelayMs} ms, which is shorter than the job's delay of ${delayMs} ms.`;
+  return aboutField("INVALID_VALUE", "flow.sequence.max_delay_ms", `${rule} Raise the maximum, or shorten the delay.`);
 }
 
 /** Returns an option that needs a job of its own, and would be lost if the request were merged into another job. */

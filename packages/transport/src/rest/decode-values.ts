@@ -230,9 +230,9 @@ export abstract class JsonValues extends JsonReader {
   }
 
   protected enumeration(field: FieldPlan, tag: number, zero: boolean): void {
-    if (this.buf[this.pos] !== 0x22) this.mistyped("must be a string that names one of the allowed values");
+    if (this.buf[this.pos] !== 0x22) this.mistyped(`must be a string, and one of: ${allowedWords(field)}`);
     const value = field.numbers?.get(this.plainString().toLowerCase());
-    if (value === undefined) this.wrong("is not one of the allowed values");
+    if (value === undefined) this.wrong(`must be one of: ${allowedWords(field)}`);
     if (value === 0 && !zero) return;
     this.out.tag(tag);
     this.out.signed(value);
@@ -314,4 +314,10 @@ function writeUtf8(buf: Uint8Array, at: number, code: number): number {
     buf[pos++] = 0x80 | (code & 0x3f);
   }
   return pos;
+}
+
+/** Lists the values of an enum for an error message, without the placeholder for a value that is not set. */
+function allowedWords({ words }: FieldPlan): string {
+  const names = Array.from(words?.values() ?? [], (json): string => JSON.parse(Buffer.from(json).toString()));
+  return names.filter((name) => name !== "unspecified").join(", ");
 }
