@@ -158,6 +158,9 @@ function encodeLimitUse(name: string, use: LimitUseOptions): LimitUse {
 }
 
 function encodeSequence(sequence: SequenceOptions & { maxDelayMs?: number; size?: number }): Sequence {
+  // The general check would suggest `maxDelayMs`, and the job would then run without any delay.
+  if ((sequence as { delayMs?: number }).delayMs !== undefined)
+    throw new TypeError('The option "delayMs" belongs to the job and not to flow.sequence. Set it next to "flow".');
   checkOptions("flow.sequence", sequence, sequenceNames);
   const { maxDelayMs, size } = sequence;
   const key = checkedKey("flow.sequence.key", sequence.key ?? "");

@@ -25,5 +25,6 @@ function unknownOption(owner: string, name: string, names: string[]): TypeError 
 /** Returns the value of an option, or throws a `TypeError` if it is not one of the allowed values. */
 export function checkedChoice<T extends string>(name: string, value: T, allowed: readonly string[]): T {
   if (allowed.includes(value)) return value;
-  throw new TypeError(`Invalid ${name} "${value}": use ${allowed.join(" or ")}.`);
+  const choices = allowed.join(", ").replace(/, (?=[^,]*$)/, " or ");
+  throw new TypeError(`Invalid ${name} "${value}": use ${choices}.`);
 }
