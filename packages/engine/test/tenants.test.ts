@@ -18,6 +18,7 @@ import {
 import { EnqueueResponseSchema, FetchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, parseJobId, Verb } from "@corvo/protocol";
 import { expect, onTestFinished, test } from "vitest";
+import { JobState } from "../src/core/tables/job-table.js";
 import { type Answer, Bench } from "./kit.js";
 
 const body = (write: (w: Writer) => void): Uint8Array => {
@@ -156,6 +157,17 @@ test("no budget, policy or webhook names a queue with its namespace twice", () =
     for (const queue of ["q", "acme::q", "acme::acme2::q"])
       expect(reasons(one, queue)).toEqual(["done", "done", "done"]);
   }
+});
+
+test("a tick keeps a tenant's job held while its queue's average cost is above a per-job budget", () => {
+  const { bench, acme, admin } = callers();
+  const [jobId, next] = [1, 2].map(() => acme.enqueue({ queue: "q" }));
+  acme.fetch("q");
+  acme.apply(Verb.ACK, (w) => encodeAckRequest(w, { jobId, usage: { costUsd: 1 } }));
+  admin.apply(Verb.SET_BUDGET, (w) => encodeSetBudgetRequest(w, { scope: "global", perJobUsd: 0.25 }));
+  expect(acme.fetch("q")).toBe("");
+  bench.apply({ verb: Verb.TICK });
+  expect(bench.job(next)!.state).toBe(JobState.held);
 });
 
 test("a key with a queue scope joins no chain and no batch that has other queues", () => {

@@ -7,12 +7,11 @@ import { namespaceIn, overflowPrefix, trimAscii } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
 import { nanosOf } from "../../core/money.js";
 import { hasRoomFor } from "../../core/quotas.js";
-import { findQueueByFullName } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
-import { defaultNamespace, type Tenant } from "../../core/tenant.js";
+import { defaultNamespace, findNamespace, type Tenant } from "../../core/tenant.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -138,10 +137,9 @@ export function spentToday(s: State, isWanted?: (queue: string) => boolean): num
   return sum;
 }
 
-/** Returns the average cost of a queue's acks in billionths of a dollar. */
+/** Returns the average cost of a queue's acks in billionths of a dollar. `queue` is the full name. */
 export function averageCost(s: State, queue: string): number {
-  const name = encodeUtf8(queue);
-  const row = usageTable.find(s, findQueueByFullName(s, name, 0, name.length)?.namespace ?? 0, JSON.stringify([queue]));
+  const row = usageTable.find(s, findNamespace(s, encodeUtf8(namespaceIn(queue))), JSON.stringify([queue]));
   return row === undefined ? 0 : row.costNanos / row.count;
 }
 
