@@ -1,11 +1,10 @@
 // Checks the JSON fields of a long request in steps before the request is validated, so that other requests can be
 // served in between. Validation then looks up these results and does not scan the JSON again.
-import { type DescMessage, getOption, hasOption } from "@bufbuild/protobuf";
-import { field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import type { DescMessage } from "@bufbuild/protobuf";
 import { checkJson, type JsonFault } from "../json.js";
 import { messageParts } from "../message-parts.js";
 import { isRefusal } from "../refusal.js";
-import { rewrite } from "./validate-request.js";
+import { rejectsUnknownFields, rewrite, rulesOf } from "./validate-request.js";
 
 /** The results of checking a request's JSON fields. They apply only to this exact buffer, not to a copy of it. */
 export interface CheckedJson {
@@ -79,7 +78,9 @@ function planOf(schema: DescMessage): Plan {
   const plan: Plan = new Map();
   plans.set(schema, plan);
   for (const field of schema.fields) {
-    if (hasOption(field, fieldOption) && getOption(field, fieldOption).jsonText) plan.set(field.number, "text");
+    if (rulesOf(field).jsonText) plan.set(field.number, "text");
+    // Validation rejects the unknown fields inside such a field, so they must stay.
+    else if (rejectsUnknownFields(field)) plan.set(field.number, "other");
     else if (field.fieldKind === "map") plan.set(field.number, entryPlan(field.message));
     else plan.set(field.number, field.message === undefined ? "other" : planOf(field.message));
   }

@@ -19,7 +19,7 @@ import { limits } from "../limits.js";
 import { isRefusal } from "../refusal.js";
 import { rangeIs, textOf } from "../utf8.js";
 import { checker, payloadTooLarge } from "./fields.js";
-import { batchMemberViolation, followUpFlowViolation, jobFlowViolation, unknownFlowViolation } from "./flow.js";
+import { batchMemberViolation, followUpFlowViolation, jobFlowViolation } from "./flow.js";
 import { normalizeRelations, relationsFormViolation, relationsViolation } from "./relations.js";
 import { urlViolation } from "./urls.js";
 import {
@@ -121,7 +121,6 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
   if (r.scheduleIdEnd > r.scheduleIdStart || r.scheduleSlotMs !== 0)
     return aboutField("INVALID_VALUE", "schedule_id", "can only be set by the server. Remove it from the request.");
   return (
-    (r.hasFlow ? unknownFlowViolation(r) : undefined) ??
     relationsFormViolation(r) ??
     checks.checkEnqueueRequest(r, checker, options) ??
     (r.callbackUrlEnd > r.callbackUrlStart ? callbackUrlViolation(r, options) : undefined) ??

@@ -1,20 +1,29 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { WireType } from "@bufbuild/protobuf/wire";
 import { Verb } from "@corvo/gen/corvo/commands.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
-import { type FlowSchema, SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
+import {
+  FlowSchema,
+  LimitReportSchema,
+  LimitUseSchema,
+  SequenceMode,
+  SequenceSchema,
+} from "@corvo/gen/corvo/v1/flow_pb.js";
 import { PutLimitRequestSchema, SetLimitKeyRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { PutScheduleRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { encode, logged, saysOf, words } from "../../test/validation.js";
 import { jobOptionsToJson } from "../job-options-json.js";
+import { checkJsonTexts } from "./checked-json.js";
 import { commandRule } from "./command-rules.js";
 import { validateEnqueue, validateEnqueueBatch } from "./enqueue.js";
 import { FrameCheck } from "./frame.js";
+import { validateHeartbeat } from "./heartbeat.js";
 import { defaultOptions } from "./validate-request.js";
 import * as worker from "./worker-requests.js";
 
-type Flow = Exclude<MessageInitShape<typeof FlowSchema>, { $typeName: string }>;
+type Flow = MessageInitShape<typeof FlowSchema>;
 const { APPEND, REPLACE, COLLECT, CANCEL } = SequenceMode;
 const enqueue = saysOf(pb.EnqueueRequestSchema, validateEnqueue);
 const enqueueBatch = saysOf(pb.EnqueueBatchRequestSchema, validateEnqueueBatch);
@@ -116,19 +125,49 @@ test("the mode collect needs a size, and an array that fits it", () => {
   expect(collect(2, "[1,2,3]")).toContain("has 3 items, but the size of the sequence is 2");
 });
 
-test("an unknown protobuf field inside the flow is rejected instead of dropped", () => {
-  const says = (...flow: number[]) => {
-    const bytes = Uint8Array.of(...encode(pb.EnqueueRequestSchema, { queue: "q" }), 0xb2, 0x08, flow.length, ...flow);
-    return words(validateEnqueue(bytes), bytes);
-  };
-  const [unknown, group, name] = [
-    [0x48, 1],
-    [0x12, 1, 0x67],
-    [0x0a, 1, 0x61],
-  ];
-  for (const flow of [unknown, [0x0a, 5, ...name, ...unknown], [0x1a, 5, ...name, ...unknown]])
-    expect(says(...flow)).toContain("does not know (protobuf field 9)");
-  expect(says(...group, ...group)).toBe("encoded again");
+const $unknown = [{ no: 9, wireType: WireType.Varint, data: Uint8Array.of(1) }];
+const withUnknownFields = {
+  flow: { ...create(FlowSchema), $unknown },
+  "flow.sequence": create(FlowSchema, { sequence: { ...create(SequenceSchema, { key: "k" }), $unknown } }),
+  "flow.limits[0]": create(FlowSchema, { limits: [{ ...create(LimitUseSchema, { name: "a" }), $unknown }] }),
+};
+
+test.each(Object.entries({ ...paths, ...followUpPaths }))("an unknown field at %j is rejected", (path, says) => {
+  for (const [field, flow] of Object.entries(withUnknownFields)) {
+    expect(brief(says(flow))).toBe(`INVALID_VALUE ${path}${field}`);
+    expect(says(flow)).toContain("does not know (protobuf field 9)");
+  }
+});
+
+test("an unknown field inside a flow is rejected even if other unknown fields are dropped", () => {
+  const plain = { ...create(pb.EnqueueRequestSchema, { queue: "q" }), $unknown: [{ ...$unknown[0], no: 999 }] };
+  const jobs = [plain, { queue: "q", flow: withUnknownFields.flow }];
+  expect(enqueueBatch({ jobs: [plain] })).toBe("encoded again");
+  expect(brief(enqueueBatch({ jobs }))).toBe("INVALID_VALUE jobs[1].flow");
+
+  const steps = checkJsonTexts(pb.EnqueueBatchRequestSchema, encode(pb.EnqueueBatchRequestSchema, { jobs }));
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  expect(validateEnqueueBatch(step.value.request)).toMatchObject({ field: "jobs[1].flow" });
+
+  const check = new FrameCheck();
+  const enqueues = [{ queue: "q", payloadJson: " " }, jobs[1]] as pb.LifecycleEnqueueItem[];
+  check.check(encode(pb.LifecycleStreamRequestSchema, { enqueues }));
+  expect(check.rejectedEnqueues).toEqual([1]);
+});
+
+test("an unknown field is rejected in a report, but dropped from a heartbeat", () => {
+  const limits = [{ ...create(LimitReportSchema, { name: "a" }), $unknown }];
+  expect(brief(saysOf(pb.AckRequestSchema, worker.validateAck)({ jobId, limits }))).toBe("INVALID_VALUE limits[0]");
+  const jobs = { [jobId]: { ...create(pb.HeartbeatJobUpdateSchema), $unknown: [{ ...$unknown[0], no: 999 }] } };
+  expect(saysOf(pb.HeartbeatRequestSchema, validateHeartbeat)({ jobs })).toBe("encoded again");
+});
+
+test("a field that appears twice inside a flow is logged once", () => {
+  const group = encode(FlowSchema, { group: "g" });
+  const job = encode(pb.EnqueueRequestSchema, { queue: "q" });
+  const bytes = Uint8Array.of(...job, 0xb2, 0x08, 2 * group.length, ...group, ...group);
+  expect(words(validateEnqueue(bytes), bytes)).toBe("encoded again");
 });
 
 test("chain_config has the flow of a step in the form of REST", () => {

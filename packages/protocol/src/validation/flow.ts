@@ -1,10 +1,9 @@
 // Validates flow control: a job's `flow` field, and the reports that workers send to limits. The generated checks cover
 // single fields, but not enums or the entries of lists. Whether a limit exists is decided by the engine.
-import { fromBinary, type Message } from "@bufbuild/protobuf";
 import { checkLimitReport, checkLimitUse } from "@corvo/gen/corvo/field-checks.js";
 import { SequenceRules } from "@corvo/gen/corvo/field-rules.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
-import { FlowSchema, SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { type EnqueueRequestReader, JobOptionsReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { sequenceModeNames } from "../flow-json.js";
 import { countJsonItems } from "../json-fields.js";
@@ -12,7 +11,7 @@ import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { alternatives, checker } from "./fields.js";
 import type { ValidationOptions } from "./validate-request.js";
-import { aboutField, invalid, notCanonical, type Violation, within } from "./violation.js";
+import { aboutField, invalid, type Violation, within } from "./violation.js";
 
 const flow = new FlowReader();
 const sequence = new SequenceReader();
@@ -32,24 +31,6 @@ type WithLimits = Pick<FlowReader, "buf" | "limitsCount" | "limitsStart" | "limi
 function modeOf({ buf, hasFlow, flowStart, flowEnd }: WithFlow): SequenceMode {
   if (!hasFlow || !flow.read(buf, flowStart, flowEnd).hasSequence) return SequenceMode.UNSPECIFIED;
   return sequence.read(buf, flow.sequenceStart, flow.sequenceEnd).mode;
-}
-
-/**
- * Rejects unknown protobuf fields inside `flow`. Elsewhere they are dropped, but here the job would then run without a
- * restriction that its producer asked for. Call this before the generated checks.
- */
-export function unknownFlowViolation(r: WithFlow): Violation | undefined {
-  modeOf(r);
-  let isOdd = flow.hasUnknown || (flow.hasSequence && sequence.hasUnknown);
-  for (let i = 0; i < flow.limitsCount; i++)
-    isOdd ||= use.read(r.buf, flow.limitsStart[i], flow.limitsEnd[i]).hasUnknown;
-  if (!isOdd) return undefined;
-  const message = fromBinary(FlowSchema, r.buf.subarray(r.flowStart, r.flowEnd));
-  const parts: (Message | undefined)[] = [message, message.sequence, ...message.limits];
-  const number = parts.find((part) => part?.$unknown !== undefined)?.$unknown?.[0].no;
-  if (number === undefined) return notCanonical;
-  const rule = `has an option that this server does not know (protobuf field ${number}).`;
-  return aboutField("INVALID_VALUE", "flow", `${rule} Remove the option, or upgrade the server.`);
 }
 
 /** Checks the `flow` of a job that has passed the generated checks. */

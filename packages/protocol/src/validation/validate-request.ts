@@ -12,7 +12,7 @@ import {
 } from "@bufbuild/protobuf";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import type { Rules } from "@corvo/gen/corvo/field-rules.js";
-import { field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { type FieldRules, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits } from "../limits.js";
 import { malformedText, partsRefusal } from "../message-guard.js";
@@ -104,13 +104,16 @@ export function hotValidator<R extends RequestReader, Desc extends DescMessage>(
   };
 }
 
-/** Decodes a request without its unknown fields and blank JSON, and truncates text as the field options ask. */
+/**
+ * Decodes a request without its unknown fields and blank JSON, and truncates text as the field options ask. Unknown
+ * fields inside a `known_only` field are kept, so that the checks can reject them.
+ */
 export function decodeRequest<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> | Refusal {
   const refusal = partsRefusal(schema, bytes);
   if (refusal !== undefined) return refusal;
   try {
-    const message = fromBinary(schema, bytes, { readUnknownFields: false });
-    normalizeTexts(schema, message);
+    const message = fromBinary(schema, bytes);
+    normalizeFields(schema, message, false);
     return message;
   } catch (error) {
     return malformed(schema, error);
@@ -133,7 +136,8 @@ export function rewrite<Desc extends DescMessage>(
   }
 }
 
-function normalizeTexts(schema: DescMessage, message: Message): void {
+function normalizeFields(schema: DescMessage, message: Message, keepsUnknown: boolean): void {
+  if (!keepsUnknown && message.$unknown !== undefined) delete message.$unknown;
   const values = message as unknown as Record<string, unknown>;
   // Items of a frame have the fields of an EnqueueRequest, whose options apply to them.
   const { fields } = schema.name === "LifecycleEnqueueItem" ? EnqueueRequestSchema : schema;
@@ -142,7 +146,7 @@ function normalizeTexts(schema: DescMessage, message: Message): void {
     if (!value) continue;
     if (field.message !== undefined) {
       const nested = field.fieldKind === "message" ? [value] : Object.values(value);
-      for (const one of nested) normalizeTexts(field.message, one);
+      for (const one of nested) normalizeFields(field.message, one, rejectsUnknownFields(field));
     } else if (typeof value === "string") {
       const rules = rulesOf(field);
       if (isCheckedJson(rules) && isBlankText(value)) values[field.localName] = "";
@@ -151,13 +155,21 @@ function normalizeTexts(schema: DescMessage, message: Message): void {
   }
 }
 
-const rulesByField = new Map<DescField, Rules>();
+const rulesByField = new Map<DescField, FieldRules>();
 
 /** Returns the options of a field. They are cached because protobuf-es decodes them on every access. */
-export function rulesOf(field: DescField): Rules {
+export function rulesOf(field: DescField): FieldRules {
   let rules = rulesByField.get(field);
   if (rules === undefined) rulesByField.set(field, (rules = getOption(field, fieldOption)));
   return rules;
+}
+
+/**
+ * Reports whether unknown protobuf fields in a field's message are an error. The updates of a heartbeat, which are the
+ * only map with `known_only`, are exempt, so that a newer worker keeps its leases on an older server.
+ */
+export function rejectsUnknownFields(field: DescField): boolean {
+  return rulesOf(field).knownOnly && field.fieldKind !== "map";
 }
 
 /** Reports whether the server checks that a field contains valid JSON. */
