@@ -82,3 +82,17 @@ it("a search request has every condition of a filter under the same number, whic
   for (const { name, number } of SearchFilterSchema.fields)
     expect(SearchJobsRequestSchema.fields.find((field) => field.number === number)?.name).toBe(name);
 });
+
+it("a bulk cancel counts and cancels the jobs that hold_on_failure holds, and no other held jobs", async () => {
+  const flow = (key: string) => ({ sequence: { key, hold_on_failure: true } });
+  const failed = await rest.add("orders", { flow: flow("a"), max_retries: 1 });
+  await rest.take("orders");
+  await rest.post(`fail/${failed}`, { error: "no stock" });
+  const held = await rest.add("orders", { flow: flow("b") });
+  await rest.post(`jobs/${held}/hold`, {});
+  const preview = await rest.post("jobs/bulk/preview", { action: "cancel", filter: { queue: "orders" } });
+  expect(preview.json).toMatchObject({ count: 2, eligible: 1 });
+  const done = await rest.post("jobs/bulk", { action: "cancel", token: preview.json.token, unchanged: true });
+  expect(done.json.affected).toBe(1);
+  expect([(await rest.job(failed)).state, (await rest.job(held)).state]).toEqual(["cancelled", "held"]);
+});

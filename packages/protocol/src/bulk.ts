@@ -18,7 +18,7 @@ export const bulkActions: Readonly<Record<string, Verb>> = {
   reject: Verb.REJECT,
 };
 
-/** For each bulk action, the values of `JobState` in which it can change a job. */
+/** For each bulk action, the values of `JobState` in which it can change any job. */
 export const bulkFits: Readonly<Record<string, readonly number[]>> = {
   retry: [4, 5, 6, 7, 8],
   delete: [1, 2, 3, 4, 5, 6, 7, 8],

@@ -3,7 +3,7 @@
 
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
-import { type BulkTaskRecord, bulkOutcomeNames, jobStateNames } from "@corvo/engine";
+import { type BulkTaskRecord, bulkOutcomeNames, JobState, jobStateNames } from "@corvo/engine";
 import { BulkStartCommandSchema, BulkStartedSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -24,6 +24,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { type Call, rejected, Turn } from "@corvo/transport";
+import type { Selection } from "@corvo/view";
 import { fullName, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "../../features/bulk/by-ids.js";
@@ -173,9 +174,9 @@ async function preview(
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
-  const nowMs = deps.clock.nowMs();
-  let eligible = 0;
+  let eligible = action === "cancel" ? await countCancellableHeldJobs(deps, call, selection) : 0;
   for (const [, state, count] of selection.groups) if (bulkFits[action].includes(state)) eligible += count;
+  const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
   return {
     count: BigInt(selection.seqs.length),
@@ -190,6 +191,18 @@ async function preview(
     sample: Array.from(selection.seqs.subarray(0, sampleMax), (seq, i) => formatJobId(selection.created[i], seq)),
     logIndex: BigInt(selection.index),
   };
+}
+
+/** Counts the jobs that `hold_on_failure` holds. The search index does not know why a job is held, but the engine does. */
+async function countCancellableHeldJobs(deps: BulkContext, call: Call, { seqs, states }: Selection): Promise<number> {
+  const reads = readsOf(deps, call);
+  const turn = new Turn(principalOf(call));
+  let count = 0;
+  for (let i = 0; i < seqs.length; i++) {
+    if (states[i] === JobState.held && reads.mayCancelHeldJob(seqs[i])) count++;
+    if (i % bulkBlockJobs === 0) await turn.end();
+  }
+  return count;
 }
 
 /** Returns one page of the outcomes of a task's jobs. */

@@ -26,7 +26,7 @@ import { command, defineFeature, internalCommand, onTimer, rawCommand, respond }
 import { hasRoomForData } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
 import { findOldest, hasRoomFor } from "../../core/quotas.js";
-import { findVisible } from "../../core/resolve.js";
+import { findVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
@@ -157,6 +157,11 @@ export const bulk = defineFeature({
       const response = rememberedAnswer(s, tenant.namespace, Verb.BULK_START, requestId, hash);
       const started = response && decode(BulkStartedSchema, response);
       return started && { id: started.id, logIndex: Number(started.logIndex) };
+    },
+    /** Reports whether a held job can be cancelled. Most held jobs have to be rejected instead. */
+    mayCancelHeldJob(s, _tenant, seq: number): boolean {
+      const row = liveJobRow(s, seq);
+      return row !== -1 && s.hooks.mayCancelHeldJob.first(s.jobs.flags(row), s, row) === true;
     },
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>
