@@ -2,14 +2,22 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeDeleteBudgetRequest, encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
 import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
+  encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFetchBatchRequest,
+  encodeLifecycleStreamRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { AckBatchRequestSchema, FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  AckBatchRequestSchema,
+  EnqueueOutcome,
+  FetchBatchResponseSchema,
+  LifecycleStreamResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, nodeRequestIdPrefix, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { skippedJobsMax, writtenBytesMax } from "../src/core/limits.js";
@@ -76,6 +84,30 @@ test("a bulk command returns the large jobs that are too many for it", () => {
   const expected = ids.map((_, at) => (at < fitting ? BulkOutcome.done : BulkOutcome.again));
   expect([...bytes!.subarray(outcomesStart, outcomesEnd)]).toEqual(expected);
   expect(countIn(bench, ids, JobState.active)).toBe(5);
+});
+
+test.each(["REPLACE", "COLLECT", "CANCEL"] as const)("one request can %s only so many large jobs", (name) => {
+  const bench = new Bench();
+  const jobs = (payloadJson: string) =>
+    Array.from({ length: fitting + 2 }, (_, i) => ({
+      queue: "q",
+      payloadJson,
+      flow: { sequence: { key: `${i}`, mode: SequenceMode[name], size: name === "COLLECT" ? 9 : 0 } },
+    }));
+  for (const job of jobs(`[${large}]`)) bench.apply(command(Verb.ENQUEUE, encodeEnqueueRequest, job));
+  const small = jobs("[1]");
+  const list = (some: typeof small) =>
+    bench.apply(command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: some }));
+  expect(list(small).refusal).toMatchObject({ reason: "TOO_LARGE", field: `jobs[${fitting}].flow.sequence` });
+
+  // A frame loses only the items beyond the limit, and a job that several items change counts once.
+  const enqueues = [...small, small[0]];
+  const { bytes } = bench.apply(command(Verb.LIFECYCLE, encodeLifecycleStreamRequest, { enqueues }));
+  const { enqueueOutcomes, enqueueErrors } = fromBinary(LifecycleStreamResponseSchema, bytes!);
+  const rejected = enqueueOutcomes.flatMap((outcome, i) => (outcome === EnqueueOutcome.REFUSED ? [i] : []));
+  expect(rejected).toEqual([fitting, fitting + 1, ...(name === "CANCEL" ? [fitting + 2] : [])]);
+  expect(enqueueErrors[0].reason).toBe("OVERLOADED");
+  expect(list(small.slice(fitting)).refusal).toBeUndefined();
 });
 
 /** Agent jobs that are pending again, with this checkpoint, and a budget that is spent. */

@@ -141,7 +141,7 @@ export class CommandWork {
   /** `Arena.addedBytes` at the start of the command. See `writtenBytesMax`. */
   addedBytesBefore = 0;
   archivedBytes = 0;
-  /** The size of the jobs that deferred work will add. */
+  /** The size of the jobs that deferred work will add, rewrite or archive. */
   deferredBytes = 0;
   leasedBytes = 0;
   /** The updates that schedulers have made to their data structures, which `schedulerUpdatesMax` limits. */
@@ -184,7 +184,7 @@ export function workOfCommand({ arena, work }: State, events: number): number {
 export interface DeferredWork {
   /** `run` gets this namespace as its tenant. */
   readonly namespace: number;
-  /** The size of the job that `run` adds, if any. */
+  /** The size of the job that `run` adds, rewrites or archives, if any. */
   readonly bytes?: number;
   /** Orders the work that a cleared queue causes, which must not depend on the order of its rows. The default is 0. */
   readonly rank?: number;

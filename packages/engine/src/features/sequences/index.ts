@@ -20,6 +20,7 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
+import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import {
   append,
@@ -34,6 +35,7 @@ import {
   sequenceTable,
 } from "./members.js";
 import { keyOf, merge, open, willMerge } from "./merging.js";
+import { rewriteRefusal } from "./rewrite-limit.js";
 
 const request = new EnqueueRequestReader();
 const flow = new FlowReader();
@@ -52,7 +54,11 @@ export const sequences = defineFeature({
     },
   },
   hooks: {
-    admit: (_s, r) => void optionsOf(r), // Throws for malformed bytes before they are stored.
+    admit(s, r, isUnattended) {
+      const options = optionsOf(r); // This throws for malformed bytes before they are stored.
+      if (options === undefined || options.mode <= SequenceMode.APPEND || isUnattended || isImport(s)) return undefined;
+      return rewriteRefusal(s, r, options);
+    },
     willMerge(s, r, queue, inList) {
       const options = optionsOf(r);
       return (options && !isImport(s) && willMerge(s, r, options, queue, inList)) || undefined;
@@ -146,7 +152,7 @@ function cancelReplacedJob(s: State, { seq, namespace }: Member, newId: string):
     const row = liveJobRow(s, seq);
     if (row !== -1 && isVisible(s, row)) cancelJob(s, row, `replaced by ${newId}`);
   };
-  defer(s, { namespace, run });
+  defer(s, { namespace, bytes: textBytes(s, liveJobRow(s, seq)), run });
 }
 
 function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {

@@ -18,6 +18,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { expiryOf } from "../../lifecycle/enqueue.js";
+import { textBytes } from "../../lifecycle/fetch.js";
 import { lastMember, type Member } from "./members.js";
 
 /** A collected payload grows up to this size. It cannot follow `--max-payload-size`, which may differ between nodes. */
@@ -182,7 +183,7 @@ function mergesInto(s: State, { seq, namespace, mode }: Member): Merges {
   let merges = unstored(s).get(seq);
   if (merges !== undefined) return merges;
   unstored(s).set(seq, (merges = { payloads: [], payloadBytes: 0, delayMs: 0 }));
-  defer(s, { namespace, run: () => store(s, seq, mode, merges) });
+  defer(s, { namespace, bytes: textBytes(s, liveJobRow(s, seq)), run: () => store(s, seq, mode, merges) });
   return merges;
 }
 
