@@ -156,11 +156,12 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
       "jobs[1]: earlier attempts",
       "jobs[1]: imported without its batch",
       "jobs[1]: the agent's iteration count",
-      "jobs[2] and 1 more: the parent",
+      "jobs[2]: the parent job was not imported",
       "jobs[2]: depends on a job that was not imported",
       "jobs[2]: a dependency was dropped",
       "jobs[2]: has no chain_step",
       "jobs[3]: imported without its chain",
+      "jobs[5]: the parent job can only be imported after this job",
       "queues[1]: the queue's pause state",
     ].map((start) => expect.stringContaining(start)),
   );

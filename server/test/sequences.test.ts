@@ -136,3 +136,25 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   }));
   expect(jobs.filter((job: { state: string }) => job.state === "scheduled")).toMatchObject(waiting);
 });
+
+test("an import keeps the order of a sequence whose jobs refer to a later job of the sequence", async () => {
+  // A retry or a move puts a job behind its children and behind the jobs that depend on it.
+  const later = `job_${"0".repeat(25)}1`;
+  const jobs = [
+    { payload: 1, parent_id: later },
+    { payload: 2, chain_config: { depends_on: [later] }, unmet_dependencies: [] },
+    { payload: 3, id: later },
+    { payload: 4, parent_id: later },
+    { payload: 5, chain_config: { depends_on: [later] } },
+  ].map((job) => ({ queue: "circle", sequence_position: job.payload, ...inSequence(), ...job }));
+  const { json } = await rest.post("admin/restore", { jobs });
+  expect(json.warnings).toEqual([expect.stringContaining("jobs[0]: the parent job can only be imported after")]);
+  const ran = [];
+  for (const _ of jobs) {
+    const { job_id } = await rest.take("circle");
+    await rest.post(`ack/${job_id}`, {});
+    ran.push(await rest.job(job_id));
+  }
+  expect(ran.map(({ payload }) => payload)).toEqual([1, 2, 3, 4, 5]);
+  expect(ran[3].parent_id).toBe(ran[2].id);
+});

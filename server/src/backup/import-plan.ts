@@ -7,7 +7,7 @@ import { type FileValue, invalid, type JsonFields } from "./import-file.js";
 import { planBytesMax } from "./shared.js";
 
 /** Memory of a related job, of an ID that it names, of a chain and of a sequence. The last three without their text. */
-const bytesOf = { job: 320, name: 64, chain: 192, sequence: 128 };
+const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176 };
 const onExitStep = -1;
 
 const jobFields = new Set([
@@ -91,9 +91,18 @@ interface Related {
   newId?: string;
   /** Orders the jobs of a sequence. It is 0 for a finished job and if the file does not say, so the file's order decides. */
   position?: number;
-  /** The job before it in its sequence, which must not have a higher level. */
-  previous?: Related;
+  sequence?: Sequence;
 }
+
+/** The jobs of a sequence. They get their levels in order, and no job gets a lower level than the job before it. */
+interface Sequence {
+  readonly jobs: Related[];
+  /** How many of the jobs have a level. */
+  planned: number;
+}
+
+/** Returns the job that needs a level before this job can get one: the next job of its sequence, or the job itself. */
+const nextToPlan = (one: Related): Related => one.sequence?.jobs[one.sequence.planned] ?? one;
 
 const byPosition = (a: Related, b: Related): number => (a.position ?? 0) - (b.position ?? 0);
 
@@ -105,8 +114,7 @@ export class ImportPlan {
   private readonly named = new Map<string, Related | "completed" | "absent">();
   /** By the old ID of a chain: its newest job, also if that is not imported. */
   private readonly newest = new Map<string, { step: number; field: string }>();
-  /** The jobs of each sequence, in the order of the file. */
-  private readonly sequences = new Map<string, Related[]>();
+  private readonly sequences = new Map<string, Sequence>();
   private readonly nowMs: number;
   private bytes = 0;
 
@@ -138,11 +146,11 @@ export class ImportPlan {
         if (plan.newest.has(job.fields.string("chain_id"))) plan.noteStep(job);
       }
     }
-    for (const jobs of plan.sequences.values()) {
+    for (const { jobs } of plan.sequences.values()) {
       await turn.end();
-      for (const [i, one] of jobs.sort(byPosition).entries()) one.previous = jobs[i - 1];
+      jobs.sort(byPosition);
     }
-    for (const one of plan.related.values()) await plan.findLevel(one, turn);
+    for (const one of plan.related.values()) while (one.level === -1) await plan.findLevel(nextToPlan(one), turn);
     return plan;
   }
 
@@ -164,10 +172,13 @@ export class ImportPlan {
     if (one !== undefined) one.newId = newId;
   }
 
-  /** What became of the job that `job` names by this ID. Its new ID is undefined until it is added. */
-  find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" {
+  /**
+   * Returns what became of the job that `job` names by this ID. Its new ID is undefined until it is added. The result is
+   * `later` if that job can only be added after `job`.
+   */
+  find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" | "later" {
     const other = this.named.get(id) ?? "absent";
-    return typeof other === "string" || other.level < this.levelOf(job) ? other : "absent";
+    return typeof other === "string" || other.level < this.levelOf(job) ? other : "later";
   }
 
   /** Reports whether this job continues its chain. That is not so if a later job does, or if the chain has finished. */
@@ -200,10 +211,10 @@ export class ImportPlan {
 
   private noteSequence({ fields, value }: FileJob, sequence: string, one: Related): void {
     one.position = fields.number("sequence_position") ?? 0;
-    const jobs = this.sequences.get(sequence);
-    if (jobs !== undefined) return void jobs.push(one);
+    one.sequence = this.sequences.get(sequence);
+    if (one.sequence !== undefined) return void one.sequence.jobs.push(one);
     this.hold(bytesOf.sequence + sequence.length, value);
-    this.sequences.set(sequence, [one]);
+    this.sequences.set(sequence, (one.sequence = { jobs: [one], planned: 0 }));
   }
 
   private noteStep({ fields, value, config }: FileJob): void {
@@ -241,30 +252,36 @@ export class ImportPlan {
     else if (job.state === "completed") this.named.set(id, "completed");
   }
 
-  /** Without recursion, since jobs can wait for each other in a long line. A name that closes a circle does not count. */
+  /**
+   * Finds the level of a job and of the jobs that must be added before it. It uses no recursion, because jobs can wait
+   * for each other in a long line. A name that closes a circle does not count, so a sequence always keeps its order.
+   */
   private async findLevel(first: Related, turn: Turn): Promise<void> {
-    if (first.level !== -1) return;
-    const path = [{ one: first, next: 0, level: 0 }];
-    const onPath = new Set([first]);
+    const path: { one: Related; next: number; level: number }[] = [];
+    const onPath = new Set<Related>();
+    const visit = (one: Related): void => {
+      // The previous job of the sequence may have the same level, because its ID is not needed.
+      path.push({ one, next: 0, level: one.sequence?.jobs[one.sequence.planned - 1]?.level ?? 0 });
+      onPath.add(one);
+    };
+    visit(first);
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
       await turn.end();
-      if (top.next > top.one.names.length) {
-        top.one.level = top.level;
-        onPath.delete(top.one);
+      const { one } = top;
+      if (top.next === one.names.length) {
+        one.level = top.level;
+        if (one.sequence !== undefined) one.sequence.planned++;
+        onPath.delete(one);
         path.pop();
         continue;
       }
-      // After the jobs that it names comes its predecessor, which may have the same level because no ID is needed.
-      const isNamed = top.next < top.one.names.length;
-      const other = isNamed ? this.named.get(top.one.names[top.next])! : (top.one.previous ?? "absent");
-      if (typeof other === "string" || onPath.has(other)) top.next++;
-      else if (other.level === -1) {
-        path.push({ one: other, next: 0, level: 0 });
-        onPath.add(other);
-      } else {
-        top.level = Math.max(top.level, other.level + (isNamed ? 1 : 0));
+      const other = this.named.get(one.names[top.next])!;
+      if (typeof other === "string") top.next++;
+      else if (other.level !== -1) {
+        top.level = Math.max(top.level, other.level + 1);
         top.next++;
-      }
+      } else if (onPath.has(nextToPlan(other))) top.next++;
+      else visit(nextToPlan(other));
     }
   }
 }

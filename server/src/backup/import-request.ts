@@ -85,7 +85,7 @@ export class ImportRequests {
     const id = job.fields.string("parent_id");
     const parent = this.plan.find(job, id);
     if (typeof parent !== "string") return parent.newId ?? idToCome;
-    if (isJobIdText(id)) this.warnings.add("parent", job.value.field);
+    if (isJobIdText(id)) this.warnings.add(parent === "later" ? "laterParent" : "parent", job.value.field);
     return id;
   }
 
@@ -93,7 +93,7 @@ export class ImportRequests {
   private async dependenciesOf(job: FileJob): Promise<string[]> {
     const unmet = await job.unmetDependencies();
     const ids: string[] = [];
-    const kinds = new Set<"dependency" | "noId">();
+    const kinds = new Set<"dependency" | "laterDependency" | "noId">();
     const given = new Set(await job.dependencies());
     if (given.size > limits.dependsOnMax) throw job.value.wrong(`has more than ${limits.dependsOnMax} dependencies`);
     for (const id of given) {
@@ -103,7 +103,7 @@ export class ImportRequests {
       // Corvo v0.3 let jobs depend on texts that are no IDs. Here they would be refused, and the whole file with them.
       else if (!isJobIdText(id)) kinds.add("noId");
       else {
-        kinds.add("dependency");
+        kinds.add(other === "later" ? "laterDependency" : "dependency");
         ids.push(id);
       }
     }
@@ -195,6 +195,9 @@ const texts = {
   parent: "the parent job was not imported, so parent_id still has the parent's old ID",
   dependency:
     "depends on a job that was not imported, and will not run unless a job with that ID completes on this server",
+  laterParent: "the parent job can only be imported after this job, so parent_id still has the parent's old ID",
+  laterDependency:
+    "depends on a job that has to wait for it, such as a later job of its sequence, so it keeps waiting for that job's old ID",
   noId: "a dependency was dropped because it is not a valid job ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
   queue: "the queue's pause state, concurrency limit and rate limit were not imported",
