@@ -1,7 +1,3 @@
-import { isQuery } from "@corvo/engine";
-import { services } from "@corvo/gen/corvo/services.js";
-import { findVerb } from "@corvo/protocol";
-import { restBindings, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../server/test/harness.js";
 import { compareOrWrite } from "../status/compare.js";
@@ -47,13 +43,8 @@ test("requests that are accepted and all answers are as the OpenAPI description 
   expect([...undescribed.keys()]).toEqual([]);
 });
 
-// Plain commands and queries share one implementation, and conformance/openapi sends generated requests to each of them.
-test("every route that is not a command or a query of the engine was reached", () => {
-  const derived = services
-    .flatMap((service) => service.methods)
-    .filter((method) => findVerb(method) !== undefined || isQuery(method))
-    .flatMap((method) => restBindings(method, restExtensions).map(({ verb, template }) => `${verb} ${template}`));
-  expect(openApi.unreached.filter((route) => !derived.includes(route))).toEqual([]);
+test("every route of the OpenAPI description was reached", () => {
+  expect(openApi.unreached).toEqual([]);
 });
 
 test("conformance/rest/STATUS.md says how every row answers", () => {
