@@ -63,7 +63,7 @@ export function Toasts() {
       </div>
       <div ref={place} className="toasts" popover="manual">
         {now && (
-          <div key={now.id} className={`toast ${now.failed ? "failed" : ""}`}>
+          <section key={now.id} className={`toast ${now.failed ? "failed" : ""}`} aria-label="Notification">
             <Icon name={now.failed ? "warn" : "completed"} />
             <span>{now.text}</span>
             {now.link && (
@@ -83,7 +83,7 @@ export function Toasts() {
               </Button>
             )}
             <Button kind="quiet" icon="close" label="Close" onClick={() => show(undefined)} />
-          </div>
+          </section>
         )}
       </div>
     </>
