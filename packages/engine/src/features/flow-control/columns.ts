@@ -149,7 +149,7 @@ export class NumberColumn implements Column {
 
   constructor(
     private readonly rows: Rows,
-    private readonly field: number,
+    readonly field: number,
   ) {
     this.pages = rows.f64;
     this.stride = rows.strideBytes >>> 3;

@@ -225,7 +225,10 @@ function checkHeap({ tree, nodes }: FlowState, parent: number): number {
       nodes.rows.has(node) && nodes.parent.get(node) === parent && nodes.up.get(node) === up,
       `node ${node} is in the wrong heap`,
     );
-    ensure(size++ < nodes.rows.used && (up === none || tree.ranksBefore(up, node)), `node ${node} is out of order`);
+    ensure(
+      size++ < nodes.rows.used && (up === none || tree.heaps.ranksBefore(up, node)),
+      `node ${node} is out of order`,
+    );
     const [left, right] = [nodes.left.get(node), nodes.right.get(node)];
     ensure(
       [left, right].every((child) => child === none || nodes.rows.has(child)),

@@ -13,6 +13,7 @@ import { LimitKeyState } from "@corvo/gen/corvo/v1/limit_pb.js";
 import type { State } from "../../core/state.js";
 import { HashIndex, hashMore, hashNumber } from "../../core/tables/hash-index.js";
 import { LinkedLists, none } from "./columns.js";
+import { NodeHeaps } from "./heaps.js";
 import { type GroupTable, type KeyTable, NodeKind, type NodeTable, type TicketTable, type UseTable } from "./tables.js";
 
 /** A job uses at most this many limits. */
@@ -32,6 +33,7 @@ export class Tree {
   readonly ticketsOfNode: LinkedLists;
   readonly nodesOfKey: LinkedLists;
   readonly nodesOfGroup: LinkedLists;
+  readonly heaps: NodeHeaps;
   private readonly nodes: NodeTable;
   /** Finds a node by its parent and its key or group. It lacks the first node of a key or group, which is often its only node. */
   private index = new HashIndex();
@@ -44,6 +46,7 @@ export class Tree {
   ) {
     const { keys, groups, nodes, tickets } = tables;
     this.nodes = nodes;
+    this.heaps = new NodeHeaps(nodes);
     nodes.rows.bytesOfIndexes = () => this.index.bytes;
     this.ticketsOfNode = new LinkedLists(nodes.firstTicket, nodes.lastTicket, tickets.prev, tickets.next);
     this.nodesOfKey = new LinkedLists(keys.firstNode, keys.lastNode, nodes.prev, nodes.next);
@@ -182,118 +185,45 @@ export class Tree {
     return best === none ? own : Math.min(own, nodes.arrival.get(best));
   }
 
+  /** Stores the rank of a node that has a job that can start. Returns true if the rank has changed. */
+  private setRank(node: number, arrival: number): boolean {
+    const { nodes } = this;
+    const { groups } = this.tables;
+    const best = nodes.best.get(node);
+    let share = 0;
+    let turn = 0;
+    if (nodes.kind.get(node) === NodeKind.group) {
+      const group = nodes.subject.get(node);
+      share = Math.floor(groups.active.get(group) / groups.weight.get(group));
+      turn = groups.turn.get(group);
+    } else if (best !== none) {
+      share = nodes.share.get(best);
+      turn = nodes.turn.get(best);
+    }
+    return this.heaps.setRank(node, share, turn, arrival);
+  }
+
   /** Recomputes the rank of a node and of its ancestors, and wakes the queue when it gets a job that can start. */
   private update(from: number): void {
-    const { nodes, s } = this;
-    const { groups } = this.tables;
+    const { nodes, heaps, s } = this;
     for (let node = from, parent = nodes.parent.get(node); parent !== none; ) {
       this.updates++;
       s.work.schedulerUpdates++;
       const arrival = this.bestArrival(node);
       const wasInHeap = nodes.spine.get(node) !== 0;
       if (!wasInHeap && arrival === Infinity) return;
-      let share = 0;
-      let turn = 0;
-      if (nodes.kind.get(node) === NodeKind.group) {
-        const group = nodes.subject.get(node);
-        share = Math.floor(groups.active.get(group) / groups.weight.get(group));
-        turn = groups.turn.get(group);
-      } else if (nodes.best.get(node) !== none) {
-        share = nodes.share.get(nodes.best.get(node));
-        turn = nodes.turn.get(nodes.best.get(node));
-      }
-      const isSame =
-        arrival === nodes.arrival.get(node) && turn === nodes.turn.get(node) && share === nodes.share.get(node);
-      if (wasInHeap && isSame) return;
+      if (arrival !== Infinity && !this.setRank(node, arrival) && wasInHeap) return;
 
       const bestBefore = nodes.best.get(parent);
-      let best = bestBefore;
-      if (arrival === Infinity) best = this.removeFromHeap(best, node);
-      else {
-        nodes.share.set(node, share);
-        nodes.turn.set(node, turn);
-        nodes.arrival.set(node, arrival);
-        if (!wasInHeap) best = this.addToHeap(best, node);
-        else if (!this.isInOrder(node)) best = this.addToHeap(this.removeFromHeap(best, node), node);
-      }
+      let best: number;
+      if (arrival === Infinity) best = heaps.remove(bestBefore, node);
+      else best = wasInHeap ? heaps.reorder(bestBefore, node) : heaps.add(bestBefore, node);
       if (best !== bestBefore) nodes.best.set(parent, best);
       else if (best !== node) return;
       node = parent;
       parent = nodes.parent.get(node);
       if (parent === none && bestBefore === none) s.wake(s.queues.of(nodes.subject.get(node)));
     }
-  }
-
-  /** Reports whether a node with a new rank can keep its position in its heap. */
-  private isInOrder(node: number): boolean {
-    const { nodes } = this;
-    const up = nodes.up.get(node);
-    const left = nodes.left.get(node);
-    const right = nodes.right.get(node);
-    return (
-      (up === none || this.ranksBefore(up, node)) &&
-      (left === none || this.ranksBefore(node, left)) &&
-      (right === none || this.ranksBefore(node, right))
-    );
-  }
-
-  ranksBefore(a: number, b: number): boolean {
-    const { share, turn, arrival } = this.nodes;
-    return (share.get(a) - share.get(b) || turn.get(a) - turn.get(b) || arrival.get(a) - arrival.get(b)) < 0;
-  }
-
-  // The heaps are leftist heaps, because they need no array and every operation takes logarithmic time in the worst case.
-  // Each of the following methods returns the new top of its heap.
-
-  private addToHeap(top: number, node: number): number {
-    const { nodes } = this;
-    nodes.left.set(node, none);
-    nodes.right.set(node, none);
-    nodes.spine.set(node, 1);
-    const merged = this.merge(top, node);
-    nodes.up.set(merged, none);
-    return merged;
-  }
-
-  private removeFromHeap(top: number, node: number): number {
-    const { nodes } = this;
-    const rest = this.merge(nodes.left.get(node), nodes.right.get(node));
-    let up = nodes.up.get(node);
-    nodes.spine.set(node, 0);
-    if (rest !== none) nodes.up.set(rest, up);
-    if (up === none) return rest;
-    (nodes.left.get(up) === node ? nodes.left : nodes.right).set(up, rest);
-    while (up !== none && this.rebalance(up)) up = nodes.up.get(up);
-    return top;
-  }
-
-  private merge(a: number, b: number): number {
-    if (a === none) return b;
-    if (b === none) return a;
-    const { nodes } = this;
-    const top = this.ranksBefore(a, b) ? a : b;
-    const right = this.merge(nodes.right.get(top), top === a ? b : a);
-    nodes.right.set(top, right);
-    nodes.up.set(right, top);
-    this.rebalance(top);
-    return top;
-  }
-
-  /** Puts the child with the shorter spine on the right. Returns true if the node's own spine has changed. */
-  private rebalance(node: number): boolean {
-    const { nodes } = this;
-    const left = nodes.left.get(node);
-    const right = nodes.right.get(node);
-    const leftSpine = left === none ? 0 : nodes.spine.get(left);
-    const rightSpine = right === none ? 0 : nodes.spine.get(right);
-    if (leftSpine < rightSpine) {
-      nodes.left.set(node, right);
-      nodes.right.set(node, left);
-    }
-    const spine = Math.min(leftSpine, rightSpine) + 1;
-    if (spine === nodes.spine.get(node)) return false;
-    nodes.spine.set(node, spine);
-    return true;
   }
 }
 
