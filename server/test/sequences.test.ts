@@ -54,7 +54,8 @@ test("a misspelled field inside a flow is rejected, also in long requests and in
         expect([status, text]).toEqual([400, expect.stringContaining(`jobs[${plainJobs}].flow.${field}`)]);
       }
   const wrongMode = await rest.post("enqueue", { queue: "misspelled", ...inSequence({ mode: "debounce" }) });
-  expect([wrongMode.status, wrongMode.text]).toEqual([400, expect.stringContaining("flow.sequence.mode")]);
+  expect(wrongMode.status).toBe(400);
+  expect(wrongMode.text).toContain("flow.sequence.mode must be one of: append, replace, collect, cancel");
   expect((await rest.get("queues")).text).not.toContain("misspelled");
 });
 
@@ -107,7 +108,7 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   await source.add("ordered", { payload: 1, ...inSequence() });
   await source.add("ordered", { payload: 2, depends_on: [dependency], ...inSequence() });
   await source.post(`jobs/${moved}/move`, { queue: "ordered" });
-  const modes = { replace: { max_delay_ms: 5000 }, collect: { size: 9 }, cancel: {} };
+  const modes = { replace: { max_delay_ms: 90_000 }, collect: { size: 9 }, cancel: {} };
   for (const [mode, more] of Object.entries(modes)) {
     const flow = inSequence({ mode, ...more });
     await source.add(mode, { payload: [1], ...flow });
@@ -116,7 +117,7 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   }
   const file = await source.get("admin/backup?format=json");
   expect(file.text).toContain(
-    '"flow":{"sequence":{"key":"k","mode":"replace","max_delay_ms":5000}},"time_limit_ms":7000',
+    '"flow":{"sequence":{"key":"k","mode":"replace","max_delay_ms":90000}},"time_limit_ms":7000',
   );
   const imported = await target.post("admin/restore?state=pending,scheduled", file.text);
   expect(imported.json).toMatchObject({ restored_jobs: 10 });
@@ -134,4 +135,26 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
     ...inSequence({ mode, ...more }),
   }));
   expect(jobs.filter((job: { state: string }) => job.state === "scheduled")).toMatchObject(waiting);
+});
+
+test("an import keeps the order of a sequence whose jobs refer to a later job of the sequence", async () => {
+  // A retry or a move puts a job behind its children and behind the jobs that depend on it.
+  const later = `job_${"0".repeat(25)}1`;
+  const jobs = [
+    { payload: 1, parent_id: later },
+    { payload: 2, chain_config: { depends_on: [later] }, unmet_dependencies: [] },
+    { payload: 3, id: later },
+    { payload: 4, parent_id: later },
+    { payload: 5, chain_config: { depends_on: [later] } },
+  ].map((job) => ({ queue: "circle", sequence_position: job.payload, ...inSequence(), ...job }));
+  const { json } = await rest.post("admin/restore", { jobs });
+  expect(json.warnings).toEqual([expect.stringContaining("jobs[0]: the parent job can only be imported after")]);
+  const ran = [];
+  for (const _ of jobs) {
+    const { job_id } = await rest.take("circle");
+    await rest.post(`ack/${job_id}`, {});
+    ran.push(await rest.job(job_id));
+  }
+  expect(ran.map(({ payload }) => payload)).toEqual([1, 2, 3, 4, 5]);
+  expect(ran[3].parent_id).toBe(ran[2].id);
 });
