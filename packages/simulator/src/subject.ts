@@ -155,7 +155,8 @@ export class Subject {
     if (dependencies) return withFacts(command, this.#facts(dependencies));
     const seq = mayNeedArchive(command.verb) ? this.#engine.needsArchive(command.body) : undefined;
     const found = seq === undefined ? undefined : this.archive.find(seq);
-    const values = command.verb === Verb.REPLAY ? this.#engine.valuesToReplay(command.body, found) : [];
+    const caller = { flags: command.flags, namespace: command.namespace ?? "" };
+    const values = command.verb === Verb.REPLAY ? this.#engine.reads(caller).valuesToReplay(command.body, found) : [];
     if (values instanceof ValueUnreadable) throw values;
     if (seq === undefined && values.length === 0) return command;
     this.archived++;
