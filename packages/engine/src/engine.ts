@@ -11,7 +11,6 @@ import { fenceAfter } from "./core/restored-fences.js";
 import { cutState, type SnapshotCut } from "./core/snapshot/cut.js";
 import { restoreState } from "./core/snapshot/restore.js";
 import { type EngineOptions, reachLevel, State } from "./core/state.js";
-import type { ArchivePlace } from "./core/tables/archive.js";
 import { encodeUtf8, TextCache, textOf } from "./core/tables/bytes.js";
 import { ensure, InvariantBroken } from "./core/tables/invariant.js";
 import { Hashed } from "./core/tables/rolling-hash.js";
@@ -26,6 +25,7 @@ import {
 } from "./core/tenant.js";
 import { forgetNodes } from "./features/cluster-nodes/index.js";
 import {
+  type FinishedJobsOfPart,
   type Holdings,
   holdingsOf,
   keepOwnPart,
@@ -309,11 +309,8 @@ export class Engine extends Reads {
     return planSplit(this.state, parts);
   }
 
-  /**
-   * Reduces a copy of the prepared state to this engine's shard. Pass each valid archive record to the returned
-   * function.
-   */
-  keepOwnPart(plan: SplitPlan): (record: Uint8Array, place: ArchivePlace) => void {
+  /** Reduces a copy of the prepared state to this engine's shard. */
+  keepOwnPart(plan: SplitPlan): FinishedJobsOfPart {
     return keepOwnPart(this.state, plan);
   }
 

@@ -293,8 +293,9 @@ describe("splitting one shard into several", () => {
       const part = new Bench({ ...whole.options, shard, shards }, whole.nowMs);
       Object.assign(part, { engine: whole.engine, index: whole.index });
       part.engine = await part.restored();
-      const addFinished = part.engine.keepOwnPart(plan);
-      for (const { bytes, place } of validRecords(whole)) addFinished(bytes, place);
+      const finished = part.engine.keepOwnPart(plan);
+      for (const { bytes, place } of validRecords(whole)) finished.add(bytes, place);
+      finished.finish();
       part.engine.checkInvariants();
       part.engine = await part.restored();
       parts.push(part);

@@ -13,8 +13,10 @@ import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Random } from "@corvo/protocol";
 import { confOf, encodeConf } from "@corvo/raft";
 import {
+  type ArchivedRecord,
   type ArchiveExport,
   type ArchiveItem,
+  type ArchivePlace,
   archiveRecordOverheadBytes,
   archiveSegmentBytesMax,
   BackupDamaged,
@@ -23,6 +25,7 @@ import {
   type BackupMeta,
   type BackupStep,
   copyInto,
+  type ExportOptions,
   openBackup,
   readBackup,
   SnapshotDamaged,
@@ -38,6 +41,8 @@ export interface BackupSource {
   archive: ArchiveExport;
   clusterId: string;
   random: Random;
+  /** Without it, a damaged value makes the backup fail. */
+  skipDamagedValue?: ExportOptions["skipDamagedValue"];
 }
 
 /** Thrown if no snapshot is as new as the backup should be, because the disk is full. */
@@ -52,8 +57,8 @@ export class RestoreImpossible extends Error {
 
 /**
  * Streams a backup of the current state while the node keeps working. It writes a snapshot, unless the newest one is
- * current, and then sends that snapshot and the archive up to the same point. A slow reader only delays the deletion of
- * old files.
+ * current, and then sends that snapshot and the archive up to the same point. A slow reader only delays reclaiming
+ * disk space.
  */
 export async function* writeBackup(
   source: BackupSource,
@@ -93,7 +98,7 @@ export async function* writeBackup(
       yield encoder.chunk(chunk);
     }
     if (encoder === undefined) throw new BackupImpossible("the snapshot is empty");
-    for await (const record of archive.records(archiveEnd)) {
+    for await (const record of archive.records(archiveEnd, { skipDamagedValue: source.skipDamagedValue })) {
       const bytes = encoder.record(record);
       if (bytes !== undefined) yield bytes;
     }
@@ -110,21 +115,21 @@ export async function* writeBackup(
 export interface BackupContent {
   meta(): Promise<BackupMeta>;
   /**
-   * Yields the snapshot's chunks and then the finished jobs, each after checking it. Every call starts from the
+   * Yields the snapshot's chunks and then the archive's items, each after checking it. Every call starts from the
    * beginning.
    */
   steps(): AsyncIterable<BackupStep>;
   /** Whether the finished jobs are missing, so that the restored node starts without them. */
   withoutFinished?: boolean;
-  /** The last archive segment that retention has dropped since the state was saved. */
-  lastDropped?: number;
+  /** Reports whether retention has dropped an archive segment since the state was saved. */
+  isDropped?: (segment: number) => boolean;
   /** Which shard this is and how many there are, if there are several. */
   place?: { shard: number; shards: number };
   /** Called with the first invariant that a well-formed state breaks. Without it, such a backup is rejected. */
   onInconsistent?: (what: string) => void;
   /** Called with the backup's state after all checks. */
   onExamined?: (engine: Engine) => void;
-  /** Called for each thing that works differently because the backup is split into several shards. */
+  /** Called for each thing that is missing, or works differently because the backup is split into several shards. */
   onWarning?: (warning: string) => void;
   /** The `holdings` of all shards, whose parts can be from different moments. Only the part of shard 0 needs them. */
   holdings?: readonly Holdings[];
@@ -158,19 +163,6 @@ export async function examineBackup(
   // Each part ends like a whole backup, so a file that was cut between two parts has no other damage.
   const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
   if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
-  let finishedJobs = 0;
-  const reader = new ArchivedJobReader();
-  for await (const step of backup.steps()) {
-    if (step.type !== "record" || "skipTo" in step.record || step.record.isValue) continue;
-    finishedJobs++;
-    const { seq, bytes, place } = step.record;
-    const job = asBackup(() => reader.read(bytes, 0, bytes.length));
-    if (job.seq !== seq || seq < 1)
-      throw new BackupDamaged(
-        place.offset,
-        `a finished job has the sequence number ${job.seq}, but ${seq} was expected`,
-      );
-  }
   const engine = await asBackupAsync(async () => {
     const restored = await Engine.restore({ ...engineOptions, ...backup.place }, chunksOf(backup));
     restored.examine(backup.onInconsistent ?? rejectInconsistent);
@@ -180,6 +172,7 @@ export async function examineBackup(
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
     throw new BackupDamaged(0, "the checksum of the saved state does not match");
   }
+  const finishedJobs = await examineArchive(backup, engine);
   backup.onExamined?.(engine);
   return {
     meta,
@@ -190,6 +183,35 @@ export async function examineBackup(
     queues: engine.queues().length,
   };
 }
+
+/** Checks the archive's records against the state, and returns the number of finished jobs. */
+async function examineArchive(backup: BackupContent, engine: Engine): Promise<number> {
+  let missingValues = 0;
+  for (const _ of engine.liveValues()) missingValues++;
+  let finishedJobs = 0;
+  const reader = new ArchivedJobReader();
+  for await (const { seq, bytes, place, isValue } of recordsOf(backup)) {
+    if (isValue) {
+      if (engine.isValueOfLiveJob(seq, place)) missingValues--;
+      continue;
+    }
+    const job = asBackup(() => reader.read(bytes, 0, bytes.length));
+    if (job.seq !== seq || seq < 1)
+      throw new BackupDamaged(
+        place.offset,
+        `a finished job has the sequence number ${job.seq}, but ${seq} was expected`,
+      );
+    if (asBackup(() => engine.ownsArchived(bytes, place))) finishedJobs++;
+  }
+  // A state that is older than its archive can refer to the erased values of jobs that have finished since.
+  if (missingValues > 0)
+    backup.onWarning?.(
+      `large payloads or checkpoints of unfinished jobs are missing (${missingValues} in all), because they were damaged or had already been deleted; such a job is marked as dead when a worker fetches it`,
+    );
+  return finishedJobs;
+}
+
+const keyOf = ({ segment, offset }: ArchivePlace): number => segment * archiveSegmentBytesMax + offset;
 
 /**
  * Restores a backup into an empty data directory, which becomes a new single-node cluster with its own ID. `open` is
@@ -210,8 +232,7 @@ export async function restoreBackup(
     await archive.rewindTo({ segment: 1, offset: 0 });
     await copyInto(archive, itemsOf(backup));
     if (backup.withoutFinished) engine.restoredWithoutArchive();
-    const { lastDropped } = backup;
-    if (lastDropped !== undefined) engine.restoredWithoutSegments((segment) => segment <= lastDropped);
+    if (backup.isDropped !== undefined) engine.restoredWithoutSegments(backup.isDropped);
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
     archive.skipTo(engine.archiveEnd);
     await archive.sync();
@@ -239,20 +260,30 @@ export async function divideBackup(
     const storage = await open(shard);
     try {
       const { archive } = storage;
-      await archive.rewindTo({ segment: 0, offset: 0 });
-      const sink = { append: archive.append.bind(archive), drop: unexpected };
+      await archive.rewindTo({ segment: 1, offset: 0 });
+      // The segments that the shard drops have not been copied.
+      const sink = { append: archive.append.bind(archive), drop() {} };
       const part = await Engine.restore({ ...engineOptions, archive: sink, shard, shards }, chunksOfCut(engine));
-      const addFinished = part.keepOwnPart(plan);
+      const finished = part.keepOwnPart(plan);
+      const ownJobs = () =>
+        recordsOf(
+          backup,
+          ({ isValue, bytes, place }) => !isValue && engine.ownsArchived(bytes, place) && finished.isOwn(bytes),
+        );
+      const values = new Set<number>();
+      for (const { reference } of part.liveValues()) values.add(keyOf(reference));
+      for await (const { bytes } of ownJobs()) for (const value of part.valuesOfRecord(bytes)) values.add(keyOf(value));
+      const isOwnValue = ({ isValue, place }: ArchivedRecord): boolean => isValue && values.has(keyOf(place));
+      if (values.size > 0) await copyInto(archive, recordsOf(backup, isOwnValue));
       let unsynced = 0;
-      for await (const step of backup.steps()) {
-        if (step.type !== "record" || "skipTo" in step.record || step.record.isValue) continue;
-        if (!engine.ownsArchived(step.record.bytes, step.record.place)) continue;
-        addFinished(step.record.bytes, step.record.place);
-        unsynced += step.record.bytes.length;
+      for await (const { bytes, place } of ownJobs()) {
+        finished.add(bytes, place);
+        unsynced += bytes.length;
         if (unsynced < syncBytes) continue;
         unsynced = 0;
         await archive.sync();
       }
+      finished.finish();
       archive.skipTo(part.archiveEnd);
       await archive.sync();
       // Check the shard now, because no later backup of an inconsistent shard could be restored.
@@ -332,6 +363,14 @@ async function* chunksOf(backup: BackupContent): AsyncIterable<Uint8Array> {
 
 async function* itemsOf(backup: BackupContent): AsyncIterable<ArchiveItem> {
   for await (const step of backup.steps()) if (step.type === "record") yield step.record;
+}
+
+async function* recordsOf(
+  backup: BackupContent,
+  isWanted = (_record: ArchivedRecord) => true,
+): AsyncIterable<ArchivedRecord> {
+  for await (const step of backup.steps())
+    if (step.type === "record" && "place" in step.record && isWanted(step.record)) yield step.record;
 }
 
 function rejectInconsistent(what: string): never {

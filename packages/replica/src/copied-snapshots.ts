@@ -16,35 +16,37 @@ import {
 import type { BackupContent } from "./backup.js";
 
 /**
- * A snapshot that was copied from the data directory of a node, with the finished jobs beside it, as the content of a
- * backup. Throws SnapshotDamaged, also if only a part of the finished jobs was copied, for example because the node was
- * running.
+ * A snapshot that was copied from the data directory of a node, with the archive beside it, as the content of a backup.
+ * Throws SnapshotDamaged, also if only a part of the archive was copied, for example because the node was running.
  */
 export async function copiedContent(disk: Disk, name: string): Promise<BackupContent & { close(): Promise<void> }> {
   const copied = await openCopiedSnapshot(disk, name);
   let end: ArchivePlace | undefined;
   for await (const chunk of copied.read()) end ??= snapshotArchiveEnd(chunk);
   if (end === undefined) throw new SnapshotDamaged(name, "the snapshot file is empty");
-  const hasArchive = (await disk.list(archiveDirectory)).some((file) => file.endsWith(".seg"));
   // Retention continues after the snapshot. Replaying the log would drop the same segments, but a copy has no log.
-  const list = await readDropped(disk, { ...copied.identity, directory: archiveDirectory });
-  const dropped = (list.dropped.othersBetween(1, end.segment + 1)[0] ?? end.segment + 1) - 1;
-  if (!hasArchive || dropped >= end.segment) return contentOf(copied, end, undefined);
-  const read = new Set<number>();
-  const onExamined = ({ archiveSegments }: Engine): void => {
-    const missing = archiveSegments.find(({ number }) => number > dropped && !read.has(number));
-    if (missing !== undefined)
-      throw new SnapshotDamaged(name, `its finished jobs are incomplete: segment ${missing.number} is missing`);
+  const { dropped } = await readDropped(disk, { ...copied.identity, directory: archiveDirectory });
+  const hasSegments = (await disk.list(archiveDirectory)).some((file) => file.endsWith(".seg"));
+  const isDropped = (segment: number): boolean => dropped.has(segment);
+  if (hasSegments) return { ...contentOf(copied, end, await openArchive(disk, copied, end)), isDropped };
+  const onExamined = (engine: Engine): void => {
+    for (const { reference } of engine.liveValues())
+      if (!isDropped(reference.segment))
+        throw new SnapshotDamaged(
+          name,
+          `the large payloads of its unfinished jobs are missing; copy the directory ${archiveDirectory} too`,
+        );
   };
-  return { ...contentOf(copied, end, await openArchive(disk, copied, end), read), onExamined, lastDropped: dropped };
+  return { ...contentOf(copied, end, undefined), onExamined };
 }
 
-async function openArchive(
-  disk: Disk,
-  { identity, snapshot }: CopiedSnapshot,
-  end: ArchivePlace,
-): Promise<ArchiveSegments> {
-  const archive = await ArchiveSegments.open({ disk, identity, reserveBytes: 0 });
+function incomplete({ snapshot }: CopiedSnapshot, cause: unknown): unknown {
+  if (!(cause instanceof ArchiveDamaged)) return cause;
+  return new SnapshotDamaged(snapshot.name, `its finished jobs or large payloads are incomplete: ${cause.message}`);
+}
+
+async function openArchive(disk: Disk, copied: CopiedSnapshot, end: ArchivePlace): Promise<ArchiveSegments> {
+  const archive = await ArchiveSegments.open({ disk, identity: copied.identity, reserveBytes: 0 });
   try {
     await archive.rewindTo(end);
     return archive;
@@ -52,24 +54,21 @@ async function openArchive(
     await archive.close().catch(() => {
       // The first failure is the one to report.
     });
-    throw cause instanceof ArchiveDamaged
-      ? new SnapshotDamaged(snapshot.name, `its finished jobs are incomplete: ${cause.message}`)
-      : cause;
+    throw incomplete(copied, cause);
   }
 }
 
-function contentOf(
-  { snapshot, identity, read }: CopiedSnapshot,
-  end: ArchivePlace,
-  archive: ArchiveSegments | undefined,
-  segmentsRead?: Set<number>,
-) {
+function contentOf(copied: CopiedSnapshot, end: ArchivePlace, archive: ArchiveSegments | undefined) {
+  const { snapshot, identity, read } = copied;
   const { index, term } = snapshot;
   async function* steps(): AsyncIterable<BackupStep> {
     for await (const bytes of read()) yield { type: "chunk", bytes };
-    for await (const record of archive?.records(end) ?? []) {
-      if ("place" in record) segmentsRead?.add(record.place.segment);
-      yield { type: "record", record };
+    try {
+      // An older snapshot would need the same values, so a damaged one costs only its job.
+      for await (const record of archive?.records(end, { skipDamagedValue: () => true }) ?? [])
+        yield { type: "record", record };
+    } catch (cause) {
+      throw incomplete(copied, cause);
     }
   }
   return {

@@ -157,7 +157,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     await snapshotter?.stop();
     await raft.stop();
   };
-  const source = { raft, snapshotter, snapshots, archive };
+  const source = { engine, raft, snapshotter, snapshots, archive };
   return {
     replica,
     raft,

@@ -1,7 +1,7 @@
 // Streams a backup of all shards as one archive.
 import { randomUUID } from "node:crypto";
-import { failpoint } from "@corvo/protocol";
-import { Snapshotter } from "@corvo/replica";
+import { failpoint, repeat } from "@corvo/protocol";
+import { NeededValueDamaged, Snapshotter } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
 import { rejected } from "@corvo/transport";
 import { type Caller, callerFacts, hasChosenTenant } from "../rpc/admin-caller.js";
@@ -11,6 +11,9 @@ import type { BackupDeps } from "./deps.js";
 
 /** Maximum size of one part of a backup. */
 const pieceBytesMax = 1024 * 1024;
+
+/** A backup that takes this long is logged, and again after each such period. */
+const slowMs = 10 * 60_000;
 
 /** Streams the archive of all data. Without an error, it always contains its end record. */
 export async function* backupArchive(context: BackupDeps, caller: Caller): AsyncGenerator<Uint8Array> {
@@ -31,6 +34,12 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
     parts.push(one.beginBackup({ nowMs: clock.nowMs(), serverVersion, place }));
     return parts[shard].next();
   };
+  const stopWarning = repeat(clock, slowMs, () =>
+    log.warn("a backup is still running; deleted and expired jobs stay on disk until it has finished", {
+      ...callerFacts(caller),
+      running_minutes: Math.round((clock.monotonicMs() - startMs) / 60_000),
+    }),
+  );
   try {
     const snapshotters = shards.map(({ snapshotter }) => snapshotter);
     const begun = await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(shards.map(begin)));
@@ -49,9 +58,15 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup finished", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {
+    if (cause instanceof NeededValueDamaged) {
+      // The response has begun, so an HTTP client only sees that it is cut off.
+      log.error("cannot create a backup", { error: cause.message });
+      throw rejected("UNAVAILABLE", `Cannot create the backup. ${cause.message}`);
+    }
     if ((cause as Error).name !== "BackupImpossible") throw cause;
     throw rejected("DISK_FULL", (cause as Error).message);
   } finally {
+    stopWarning();
     await Promise.all(parts.map((part) => part.close()));
     leave();
   }

@@ -34,7 +34,7 @@ export async function restoreCopiedSnapshots(
       try {
         await mkdir(dir, { recursive: true });
         const { liveJobs, finishedJobs, queues } = await restoreBackup(
-          content,
+          { ...content, onWarning: (warning) => log.warn(warning) },
           () => openFresh(join(dir, "data"), options.logBackend),
           fenceFloorAt(options.clock.nowMs()),
         );

@@ -7,6 +7,7 @@ import { type Engine, fenceFloorAt } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
+  type ArchiveDamaged,
   type BackupStep,
   DataDirectoryError,
   type LogStore,
@@ -173,7 +174,7 @@ async function replayed(stores: Storage, shards: number): Promise<Engine> {
   return opened.replica.engine;
 }
 
-/** The state and its finished jobs, as a backup. */
+/** The state and its archive, as a backup. */
 function contentOf({ identity, archive }: Storage, engine: Engine): BackupContent {
   async function* steps(): AsyncGenerator<BackupStep> {
     const cut = engine.cut();
@@ -182,7 +183,11 @@ function contentOf({ identity, archive }: Storage, engine: Engine): BackupConten
     } finally {
       cut.release();
     }
-    for await (const record of archive.records(engine.archiveEnd)) yield { type: "record", record };
+    // No job can be cancelled on a node that is being recovered, so the error is that of the damaged file.
+    const skipDamagedValue = (damage: ArchiveDamaged, end: number): boolean =>
+      engine.liveJobWithValueIn(damage.segment, damage.offset, end) === undefined;
+    for await (const record of archive.records(engine.archiveEnd, { skipDamagedValue }))
+      yield { type: "record", record };
   }
   const meta = async () => ({
     format: 1 as const,

@@ -1,12 +1,22 @@
 import { ManualClock } from "@corvo/protocol";
 import { DiskFull } from "@corvo/storage";
 import { expect, test, vi } from "vitest";
-import { ArchiveCheck } from "./archive-check.js";
+import { ArchiveCheck, lostJobs } from "./archive-check.js";
+
+const emptyArchive = { segments: () => [], recordsIn: () => 0, storedBytes: () => 0, erasedBytes: () => 0 };
+
+test("a segment is lost if it is too short for the values in use, but not if they were erased", () => {
+  const state = { archiveSegments: [{ number: 1, jobs: 0, liveBytes: 5000 }] };
+  const truncated = { ...emptyArchive, segments: () => [1], storedBytes: () => 2000 };
+  expect(lostJobs(state, truncated)?.message).toContain("only 2000 of the 5000 bytes");
+  expect(lostJobs(state, { ...truncated, erasedBytes: () => 3000 })).toBeUndefined();
+  expect(lostJobs(state, emptyArchive)).toBeUndefined();
+});
 
 test("dropped segments are missed only by a state that has heard of the leader", async () => {
   const engine = { appliedTerm: 2, archiveEnd: { segment: 1, offset: 0 }, archiveSegments: [{ number: 1, jobs: 2 }] };
   const raft = { leaderId: 1, term: 3, appliedIndex: 5, commitIndex: 5 };
-  const archive = { recordsIn: () => 0, async *records() {} };
+  const archive = { ...emptyArchive, async *records() {} };
   const damaged = vi.fn();
   const clock = new ManualClock();
   const given = [archive, { replica: { engine }, raft }, damaged, clock] as unknown;
@@ -30,7 +40,7 @@ test("a check that meets a full disk is repeated soon, and daily once it has suc
       throw new DiskFull();
     });
   const clock = new ManualClock();
-  const given = [{ records }, { replica: { engine }, raft }, vi.fn(), clock] as unknown;
+  const given = [{ ...emptyArchive, records }, { replica: { engine }, raft }, vi.fn(), clock] as unknown;
   const check = new ArchiveCheck(...(given as ConstructorParameters<typeof ArchiveCheck>));
   clock.advance(2000);
   await clock.whenTimerIsSet(2000);

@@ -12,7 +12,7 @@ const pauseMs = 100;
 const firstMs = 2000;
 const periodMs = 24 * 60 * 60_000;
 
-type Archive = Pick<Storage["archive"], "records" | "recordsIn">;
+type Archive = Pick<Storage["archive"], "records" | "recordsIn" | "segments" | "storedBytes" | "erasedBytes">;
 
 /** Reads the whole archive in the background. The archive itself reports corrupt records to `onArchiveDamaged`. */
 export class ArchiveCheck {
@@ -73,17 +73,26 @@ export class ArchiveCheck {
 }
 
 /**
- * Returns an error for the first segment that has fewer records than the state expects, because its file was deleted or
- * truncated.
+ * Returns an error for the first segment that has less than the state expects, because its file was deleted or
+ * truncated. Erased records are not lost: a restore from copied snapshots can leave a state that still counts them.
  */
 export function lostJobs(
   { archiveSegments }: Pick<Reads, "archiveSegments">,
-  archive: Pick<Archive, "recordsIn">,
+  archive: Omit<Archive, "records">,
 ): ArchiveDamaged | undefined {
-  for (const { number, jobs } of archiveSegments) {
+  const undropped = new Set(archive.segments());
+  for (const { number, jobs, liveBytes } of archiveSegments) {
     const records = archive.recordsIn(number);
-    if (records < jobs)
+    const erasedBytes = archive.erasedBytes(number);
+    if (records < jobs && erasedBytes === 0)
       return new ArchiveDamaged(number, 0, `the segment has only ${records} records for ${jobs} finished jobs`);
+    const bytes = archive.storedBytes(number) + erasedBytes;
+    if (bytes < liveBytes && undropped.has(number))
+      return new ArchiveDamaged(
+        number,
+        bytes,
+        `the segment has only ${bytes} of the ${liveBytes} bytes that are in use`,
+      );
   }
   return undefined;
 }

@@ -2,7 +2,7 @@
 // are assigned to it.
 import { repeat } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
-import { type OpenedReplica, writeBackup } from "@corvo/replica";
+import { type OpenedReplica, skipUnneededValues, writeBackup } from "@corvo/replica";
 import type { LogCounters, Storage } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import type { Membership } from "../cluster/membership.js";
@@ -111,7 +111,11 @@ export class Shard {
     const { snapshots, archive, identity } = this.stores;
     const { replica, snapshotter } = this;
     const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
-    const pieces = writeBackup({ ...source, random: nodeRandom }, made);
+    const onSkipped = ({ message }: Error): void =>
+      this.log.warn("the backup leaves out damaged data of a finished or deleted job", { damage: message });
+    // In a cluster the backup fails instead, because this node is repaired from the others.
+    const skipDamagedValue = replica.hasOthers ? undefined : skipUnneededValues(replica.engine, onSkipped);
+    const pieces = writeBackup({ ...source, random: nodeRandom, skipDamagedValue }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
     first.catch(() => {}); // `next` reports it
     return {

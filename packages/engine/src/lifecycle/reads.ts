@@ -2,7 +2,7 @@
 // command, and so do API handlers and metrics. `Reads` adds the queries of the features to this class.
 
 import { CancelJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
-import { type Refusal, Verb } from "@corvo/protocol";
+import { formatJobId, type Refusal, Verb } from "@corvo/protocol";
 import { staleLookup } from "../core/command.js";
 import { contentDigest } from "../core/digest.js";
 import { readDocument } from "../core/document.js";
@@ -407,6 +407,14 @@ export class JobReads {
     for (let row = 0; row < s.jobs.rows; row++)
       if (s.jobs.state(row) !== 0)
         for (const reference of referencesOfJob(s, row)) yield { seq: s.jobs.seq(row), reference };
+  }
+
+  /** Returns the ID of an unfinished job that has a value between two offsets of a segment. It looks at every job. */
+  liveJobWithValueIn(segment: number, from: number, to: number): string | undefined {
+    for (const { seq, reference } of this.liveValues())
+      if (reference.segment === segment && reference.offset >= from && reference.offset < to)
+        return formatJobId(this.state.jobs.createdMs(liveJobRow(this.state, seq)), seq);
+    return undefined;
   }
 
   /** Returns the values to which an archive record refers, whether or not the record is current. */

@@ -111,8 +111,12 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   }
 
   storedBytes(number: number): number {
+    return (this.#segments.get(number)?.end ?? 0) - this.erasedBytes(number);
+  }
+
+  erasedBytes(number: number): number {
     const segment = this.#segments.get(number);
-    return segment === undefined ? 0 : segment.end - (segment.gaps ?? segment.footer!).erasedBytes;
+    return (segment?.gaps ?? segment?.footer)?.erasedBytes ?? 0;
   }
 
   segmentBytes(number: number): number {
@@ -162,13 +166,10 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     for (const number of await removeSegments(files, isKept))
       if (number < end.segment) segments.finished.set(number, await openFinished(files, segments.cache, number));
     this.#openNumber = Math.max(1, end.segment);
-    const reopened = hasTail ? await reopenTail(files, end) : undefined;
+    segments.tail = hasTail ? await reopenTail(files, end) : undefined;
     this.#rewound = true;
-    if (reopened !== undefined) {
-      segments.tail = reopened.tail;
-      segments.tails.set(end.segment, reopened.tail);
-      for (const damage of reopened.damage) this.options.onDamaged?.(damage);
-    } else if (end.offset > 0) {
+    if (segments.tail !== undefined) segments.tails.set(end.segment, segments.tail);
+    else if (end.offset > 0) {
       // The snapshot ends in a segment that was dropped later. Replay appends to it and drops it again.
       this.skipTo(end);
       this.#flushAll();

@@ -85,6 +85,8 @@ export interface ArchiveStore {
   segments(): number[];
   /** Returns the size of a segment's records that have not been erased, including `archiveRecordOverheadBytes` for each. */
   storedBytes(segment: number): number;
+  /** Returns the size of a segment's gaps. */
+  erasedBytes(segment: number): number;
   /** Returns the disk space that a segment's records take. A gap frees only the whole blocks of 4 KiB inside it. */
   segmentBytes(segment: number): number;
   /** The sum of `segmentBytes` over all segments. */

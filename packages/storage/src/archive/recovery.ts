@@ -52,13 +52,10 @@ export async function rebuildFooter(files: ArchiveFiles, cache: FileCache, segme
 }
 
 /**
- * Opens the last segment, and truncates it to the end that the snapshot has recorded. Values are not checked, and
- * damage that concerns only values is returned instead of thrown.
+ * Opens the last segment, and truncates it to the end that the snapshot has recorded. Damage that concerns only
+ * values is left for their readers and the scrub to find, because it must not keep the node from starting.
  */
-export async function reopenTail(
-  files: ArchiveFiles,
-  end: ArchivePlace,
-): Promise<{ tail: ArchiveTail; damage: ArchiveDamaged[] }> {
+export async function reopenTail(files: ArchiveFiles, end: ArchivePlace): Promise<ArchiveTail> {
   const { segment: number } = end;
   const path = files.path(number);
   if (!(await files.disk.exists(path))) throw segmentMissing(number);
@@ -84,5 +81,5 @@ export async function reopenTail(
   const tail = new ArchiveTail(number, seed, scan);
   tail.file = file;
   tail.hasHeader = true;
-  return { tail, damage: scan.damagedValues.map(({ offset, what }) => new ArchiveDamaged(number, offset, what)) };
+  return tail;
 }

@@ -221,10 +221,14 @@ export class Archive {
     if (unused.length > 0) this.sink.drop(unused);
   }
 
-  /** Forgets all segments without dropping them, because the records that are in use will be appended again. */
-  forgetSegments(): void {
-    this.seal();
-    this.segments.clear();
+  /** Counts values that are already stored, and that were released in this entry, for an unfinished job of a queue. */
+  adoptValues(queue: Queue, values: readonly ValueReference[]): void {
+    for (const value of values) {
+      const segment = this.segments.get(value.segment);
+      ensure(segment !== undefined, "a value lies in a dropped archive segment");
+      segment.liveBytes += this.sizeOf(value);
+      this.countUnfinished(queue, this.sizeOf(value));
+    }
   }
 
   /** Returns the state for a snapshot, except for `next` and what the queues have. */

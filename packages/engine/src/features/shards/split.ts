@@ -2,7 +2,8 @@
 //
 // A backup of one shard is split by namespace. `planSplit` gives each namespace a shard and converts what only a single
 // shard can have. Each shard then starts from a copy of that state, removes the namespaces of the others (`keepOwnPart`)
-// and rebuilds its archive. All IDs stay the same. The recent events stay in every shard, because their numbers can have
+// and rebuilds its archive: values keep their places, and finished jobs are appended again. All IDs stay the same.
+// The recent events stay in every shard, because their numbers can have
 // no gaps; callers see only those of their own namespace.
 //
 // The parts of a backup of several shards need no split, but they can be from different moments. `reconcile` fixes that.
@@ -19,6 +20,7 @@ import type { ArchivePlace } from "../../core/tables/archive.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { getOrCreateNamespace, indexNamespaces, namespaceNumbers, unknownNamespace } from "../../core/tenant.js";
+import { referencesOfRecord } from "../../core/values.js";
 import { freeJob } from "../../lifecycle/finish.js";
 import { isFinished } from "../../lifecycle/finished-jobs.js";
 import { sweepGarbage } from "../../lifecycle/queue-commands.js";
@@ -120,11 +122,18 @@ export function planSplit(s: State, shardCount: number): SplitPlan {
   return { shards: placed, warnings };
 }
 
-/**
- * Removes everything that belongs to other shards, and all finished jobs. Returns the function that adds a finished job
- * again if its queue is in this shard.
- */
-export function keepOwnPart(s: State, plan: SplitPlan): (record: Uint8Array, place: ArchivePlace) => void {
+/** Gives a shard its finished jobs back. Pass only records that are valid in the state before the split. */
+export interface FinishedJobsOfPart {
+  /** Reports whether a job's queue is in this shard. */
+  isOwn(record: Uint8Array): boolean;
+  /** Appends a job to the archive again, if it belongs to this shard. */
+  add(record: Uint8Array, oldPlace: ArchivePlace): void;
+  /** Call this after the last job. */
+  finish(): void;
+}
+
+/** Removes everything that belongs to other shards, and all finished jobs. */
+export function keepOwnPart(s: State, plan: SplitPlan): FinishedJobsOfPart {
   const { entities, queues, jobs, archive } = s;
   const { shard, shards: count } = s.placement;
   // The numbers that this shard assigns from now on have its own remainder, and are above all numbers in the backup.
@@ -167,13 +176,23 @@ export function keepOwnPart(s: State, plan: SplitPlan): (record: Uint8Array, pla
   s.hooks.restored.each(always, s);
   s.hooks.afterSplit.each(always, s, isOwn, onMove);
 
-  archive.forgetSegments();
+  archive.seal();
   const reader = new ArchivedJobReader();
-  return (record, oldPlace) => {
-    const job = reader.read(record);
-    const queue = findQueueByFullName(s, record, job.queueStart, job.queueEnd);
-    if (queue === undefined || !isFinished(job.state)) return;
-    const place = archive.append(job.seq, record, job.endedMs, queue, job.state);
-    for (const moved of onMove) moved(oldPlace, place);
+  const queueOf = (record: Uint8Array) => {
+    const { queueStart, queueEnd } = reader.read(record);
+    return findQueueByFullName(s, record, queueStart, queueEnd);
+  };
+  return {
+    isOwn: (record) => queueOf(record) !== undefined,
+    add(record, oldPlace) {
+      const queue = queueOf(record);
+      const { seq, endedMs, state } = reader;
+      if (queue === undefined || !isFinished(state)) return;
+      const values = referencesOfRecord(s, record);
+      archive.adoptValues(queue, values);
+      const place = archive.append(seq, record, endedMs, queue, state, values);
+      for (const moved of onMove) moved(oldPlace, place);
+    },
+    finish: () => archive.dropUnused(new Set()),
   };
 }
