@@ -327,17 +327,15 @@ it("an export ends when its key is deleted", async () => {
 });
 
 it("an export that is not read keeps no old files from being deleted", async () => {
-  const drops = vi.spyOn(ArchiveSegments.prototype, "dropSegments");
-  onTestFinished(() => drops.mockRestore());
-  const server = await serve({ retention: "1s", "retention-interval": "1s" });
+  const opened = vi.spyOn(ArchiveSegments.prototype, "rewindTo");
+  onTestFinished(() => opened.mockRestore());
+  const server = await serve(withoutSearch);
+  const archive = opened.mock.contexts.at(-1) as ArchiveSegments;
   for (let i = 0; i < 8; i++) await server.rest.add("q", { payload: "x".repeat(200_000) });
   const session = connect(server.url);
   const stream = session.request({ ":path": "/api/v1/admin/backup?format=json" });
   await once(stream, "response");
-  await server.rest.post(`jobs/${await server.rest.add("old")}/cancel`);
-  await server.advance(2000);
-  await server.advance(2000);
-  await expect.poll(() => drops.mock.settledResults.map(({ type }) => type)).toContain("fulfilled");
+  await archive.dropSegments([]); // This waits for as long as anything holds the archive's files.
   expect(JSON.parse(await readText(stream))).toMatchObject({ jobs: Array(8).fill({ queue: "q" }) });
   session.close();
   await server.stop();

@@ -10,7 +10,7 @@ it("dependencies are read in one search, and their facts keep no record in memor
     for (const seq of [1, 3]) {
       const w = new Writer();
       encodeArchivedJob(w, { seq, createdMs: 10 * seq, queue: "mail", request: new Uint8Array(10_000) });
-      visit({ seq, place, bytes: Buffer.from(w.copy()) });
+      visit({ seq, place, bytes: Buffer.from(w.copy()), isValue: false });
     }
   });
   const facts = await finishedFacts({ findEach }, [3, 2, 1]);

@@ -27,7 +27,7 @@ it("a lookup stops when its caller loses access, and its command is refused also
   const { lookups, added, refusals, submit } = submitter();
   let may = true;
   submit("a", () => may);
-  const record = { seq: 1, place: { segment: 0, offset: 0 }, bytes: new Uint8Array(0) };
+  const record = { seq: 1, place: { segment: 0, offset: 0 }, bytes: new Uint8Array(0), isValue: false };
   expect(lookups[0].visit(record)).toBe(true);
   may = false;
   expect(lookups[0].visit(record)).toBe(false);

@@ -39,7 +39,7 @@ test.each([
   const findEach = async (seqs: number[], visit: VisitRecord): Promise<void> => {
     if (seqs[0] === others[0]) return expect(seqs).toEqual(others);
     const place = { segment: 1, offset: 0 };
-    const isLast = (seq: number) => visit({ seq, place, bytes: new Uint8Array(recordBytes) }) === false;
+    const isLast = (seq: number) => visit({ seq, place, bytes: new Uint8Array(recordBytes), isValue: false }) === false;
     read.push(seqs.findIndex(isLast) + 1 || seqs.length);
   };
   const call = async ({ body }: { body: Uint8Array }): Promise<Uint8Array> => {
