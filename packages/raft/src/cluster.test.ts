@@ -206,6 +206,16 @@ describe("followers that lag", () => {
     await everywhere(cluster, values);
   });
 
+  test("an idle cluster keeps few payloads in memory", async () => {
+    const cluster = await Cluster.started(ids);
+    const leader = await cluster.leader();
+    const values = ["a", "b", "c", "d"].map((letter) => letter.repeat(400_000));
+    propose(leader, ...values);
+    await cluster.clock.until(() => cluster.machines.every(({ state }) => state.length === values.length));
+    await cluster.clock.advance(2 * (leader.node?.heartbeatMs ?? 0));
+    expect(cluster.machines.map(({ node }) => node?.payloadBytes)).toEqual([800_000, 800_000, 800_000]);
+  });
+
   test("one that needs what is compacted gets a snapshot, installs it, and goes on; so after its crash", async () => {
     const cluster = await Cluster.started(ids, { coreEntriesKept: 10 });
     const leader = await cluster.leader();

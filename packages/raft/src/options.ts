@@ -76,8 +76,8 @@ export interface RaftNodeOptions {
    */
   uncommittedBytesMax?: number;
   /**
-   * How many applied payload bytes stay in memory for followers. Older ones are read from the log. The default is 64
-   * MiB, and a node without peers keeps none.
+   * How many applied payload bytes stay in memory for followers. Older ones are read from the log. The default is 16
+   * MiB. An idle node keeps less, and a node without peers keeps none.
    */
   payloadCacheBytesMax?: number;
   /**
@@ -132,7 +132,7 @@ export function resolveOptions(given: RaftNodeOptions): ResolvedOptions {
     messageBytesMax: 1024 * 1024,
     inflightBytesMax: 64 * 1024 * 1024,
     uncommittedBytesMax: 128 * 1024 * 1024,
-    payloadCacheBytesMax: 64 * 1024 * 1024,
+    payloadCacheBytesMax: 16 * 1024 * 1024,
     coreEntriesKept: 5000,
     entriesHeldMax: 400_000,
     ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)),
