@@ -24,3 +24,9 @@ test("an integer that would be rounded is an error, and other long numbers are n
   const fine = JSON.stringify(['\\"1234567890123456789', 2 ** 60, 0.1234567890123456, Number.MAX_SAFE_INTEGER]);
   expect(parseExactly(fine, "payload")).toEqual(JSON.parse(fine));
 });
+
+test("an integer that would be rounded is found at any position", () => {
+  for (let spaces = 0; spaces < 40; spaces++)
+    for (const text of ["9007199254740993", "[123456789012345,9007199254740993]"])
+      expect(() => parseExactly(" ".repeat(spaces) + text, "payload")).toThrow("integer 9007199254740993");
+});

@@ -48,7 +48,7 @@ export function objectText(value: unknown, field: string): string {
 /** Parses JSON that a program in another language may have written. Throws a `RangeError` if an integer would be rounded. */
 export function parseExactly(text: string, what: string): unknown {
   const value: unknown = JSON.parse(text);
-  if (!/\d{16}/.test(text)) return value;
+  if (!hasSixteenDigits(text)) return value;
   // Remove escape sequences first, so that the pattern can skip each string up to its closing quote.
   for (const [token] of text.replace(/\\./g, "").matchAll(/"[^"]*"|[\d.eE+-]+/g))
     if (/^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
@@ -57,3 +57,16 @@ export function parseExactly(text: string, what: string): unknown {
       );
   return value;
 }
+
+/** Returns whether a text has 16 digits in a row. Such a run covers one of every 16 positions, so most are skipped. */
+function hasSixteenDigits(text: string): boolean {
+  for (let last = 15; last < text.length; ) {
+    let at = last;
+    while (at > last - 16 && isDigit(text.charCodeAt(at))) at--;
+    if (at === last - 16) return true;
+    last = at + 16;
+  }
+  return false;
+}
+
+const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
