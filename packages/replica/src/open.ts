@@ -98,7 +98,8 @@ export interface OpenedReplica {
 export async function openReplica(options: OpenReplicaOptions): Promise<OpenedReplica> {
   const { log, archive, snapshots, clock, onFatal } = options;
   failpoint("start-after-open");
-  const { engine, restoredFrom } = await restore(options, () => replica.hasOthers);
+  const appended = { valueBytes: 0 };
+  const { engine, restoredFrom } = await restore(options, () => replica.hasOthers, appended);
   await archive.rewindTo(engine.archiveEnd);
   failpoint("start-after-restore");
   let stopped = false;
@@ -145,6 +146,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     clock,
     thresholdEntries: options.snapshotThresholdEntries,
     logBytesMin: options.snapshotLogBytesMin,
+    valueBytes: () => appended.valueBytes,
     latest: restoredFrom,
     onFatal: (cause) => replica.stopNow(cause),
     onNoRoom: options.onNoRoomForSnapshot,
@@ -177,10 +179,14 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
 async function restore(
   options: OpenReplicaOptions,
   hasOthers: () => boolean,
+  appended: { valueBytes: number },
 ): Promise<{ engine: Engine; restoredFrom: StoredSnapshot | undefined }> {
   const engineOptions: EngineOptions = {
     archive: {
-      append: (place, seq, bytes, isValue) => options.archive.append(place, seq, bytes, isValue),
+      append: (place, seq, bytes, isValue) => {
+        if (isValue) appended.valueBytes += bytes.length;
+        options.archive.append(place, seq, bytes, isValue);
+      },
       drop: (segments) => {
         failpoint("archive-drop-before");
         options.archive.dropSegments(segments).then(

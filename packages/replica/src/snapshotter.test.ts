@@ -5,8 +5,13 @@ import { expect, test } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";
 import { Snapshotter } from "./snapshotter.js";
 
-/** A snapshotter with stores that only count. `apply` logs entries of 100 bytes. */
-function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: () => Promise<boolean> }) {
+/** A snapshotter with stores that only count. `apply` logs entries, by default of 100 bytes. */
+function room(given: {
+  thresholdEntries: number;
+  logBytesMin: number;
+  hasRoom?: () => Promise<boolean>;
+  valueBytes?: () => number;
+}) {
   const clock = new FakeClock();
   const engine = {
     appliedIndex: 1,
@@ -18,6 +23,7 @@ function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: 
     },
   };
   const cuts: number[] = [];
+  const entriesKept: (number | undefined)[] = [];
   if (given.hasRoom) clock.soon = (run) => run();
   const create = async ({ index }: { index: number }) => ({
     write: async () => {},
@@ -34,7 +40,7 @@ function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: 
     raft: {
       confState: new Uint8Array(),
       historyThrough: () => undefined,
-      compact: async () => {},
+      compact: async (_index: number, kept?: number) => void entriesKept.push(kept),
     } as unknown as RaftNode,
     log: { bytes: 0 } as LogStore,
     archive: { sync: async () => {} } as unknown as ArchiveStore,
@@ -44,13 +50,13 @@ function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: 
       throw cause;
     },
   });
-  const apply = async (entries: number): Promise<void> => {
+  const apply = async (entries: number, bytes = 100): Promise<void> => {
     for (let i = 0; i < entries; i++) {
-      snapshotter.entriesApplied(++engine.appliedIndex, 100);
+      snapshotter.entriesApplied(++engine.appliedIndex, bytes);
       await snapshotter.settled();
     }
   };
-  return { clock, cuts, snapshotter, apply };
+  return { clock, engine, cuts, entriesKept, snapshotter, apply };
 }
 
 test("with a threshold alone, a snapshot follows after so many entries", async () => {
@@ -68,6 +74,21 @@ test("otherwise the log must outweigh the state, or the last snapshot be old", a
   clock.advance(60_000);
   await apply(60);
   expect(cuts).toEqual([10_001, 10_051]);
+});
+
+test("a few large entries cause a snapshot, and are not kept for slow followers", async () => {
+  const { cuts, entriesKept, apply } = room({ thresholdEntries: 4096, logBytesMin: 8_000_000 });
+  await apply(8, 16_000_000);
+  expect(cuts).toEqual([5, 9]);
+  await apply(4096, 2000);
+  expect(entriesKept).toEqual([0, undefined]);
+});
+
+test("a log of large values must outweigh the state four times", async () => {
+  const valueBytes = (): number => (engine.appliedIndex - 1) * 100_000;
+  const { engine, cuts, apply } = room({ thresholdEntries: 1, logBytesMin: 5000, valueBytes });
+  await apply(90, 100_000);
+  expect(cuts).toEqual([41, 81]);
 });
 
 test("a node that has none gets its first one in half a minute, however little it logged", async () => {

@@ -12,13 +12,15 @@ export interface SnapshotterOptions {
   archive: ArchiveStore;
   snapshots: SnapshotStore;
   clock: Clock;
-  /** The fewest entries between two snapshots. */
+  /** The fewest entries between two snapshots, unless they have eight times `logBytesMin`. */
   thresholdEntries: number;
   /**
    * A snapshot is written only if the log since the last one has this many bytes and is larger than the state, or the
    * last one is old. With 0, only `thresholdEntries` counts.
    */
   logBytesMin: number;
+  /** Returns the size of all values that the engine has appended to the archive since startup. */
+  valueBytes?: () => number;
   /** The newest snapshot at startup. */
   latest: StoredSnapshot | undefined;
   onFatal: (cause: unknown) => void;
@@ -51,6 +53,7 @@ export class Snapshotter {
   private holds = 0;
   private lastIndex: number;
   private logBytesAtLast: number;
+  private valueBytesAtLast = 0;
   private appended = 0;
   /** The monotonic time after which a new snapshot is worth its cost, however small the log is. */
   private oldMs: number;
@@ -69,15 +72,22 @@ export class Snapshotter {
   /** Call this after entries up to `index` were applied. It is cheap if there is nothing to do. */
   entriesApplied(index: number, bytes: number): void {
     this.appended += bytes;
-    if (this.running || this.holds > 0 || index - this.lastIndex < this.o.thresholdEntries || !this.isWorthwhile())
-      return;
+    if (this.running || this.holds > 0 || !this.hasEnoughEntries(index) || !this.isWorthwhile()) return;
     void this.cut();
+  }
+
+  /** A few large entries are enough too, because thousands of them could fill the disk. */
+  private hasEnoughEntries(index: number): boolean {
+    const { thresholdEntries, logBytesMin } = this.o;
+    const isLong = logBytesMin > 0 && this.appended - this.logBytesAtLast >= 8 * logBytesMin;
+    return isLong || index - this.lastIndex >= thresholdEntries;
   }
 
   /** A snapshot contains the whole state, so one that is cut too early costs more than it saves at the next start. */
   private isWorthwhile(): boolean {
     const { logBytesMin, engine, clock } = this.o;
-    const since = this.appended - this.logBytesAtLast;
+    const valueBytes = (this.o.valueBytes?.() ?? 0) - this.valueBytesAtLast;
+    const since = this.appended - this.logBytesAtLast - (1 - valueWeight) * valueBytes;
     return (
       logBytesMin === 0 || (since >= logBytesMin && since >= engine.stateBytes) || clock.monotonicMs() >= this.oldMs
     );
@@ -174,7 +184,9 @@ export class Snapshotter {
     const conf = raft.confState;
     const history = raft.historyThrough(index);
     this.lastIndex = index;
+    const logBytes = this.appended - this.logBytesAtLast;
     this.logBytesAtLast = this.appended;
+    this.valueBytesAtLast = this.o.valueBytes?.() ?? 0;
     const previous = this.latest;
     const cut = engine.cut();
     try {
@@ -208,11 +220,18 @@ export class Snapshotter {
     this.kept = Math.min(this.kept + 1, 2);
     // Deletes the log before the older of the two snapshots, so that the node can start from either of them.
     failpoint("log-drop-before");
-    if (previous) await raft.compact(previous.index);
+    if (previous) await raft.compact(previous.index, logBytes >= followerBytesMin ? 0 : undefined);
     failpoint("log-drop-after");
   }
 }
 
+/** A byte of a large value counts this much of another byte in the log, because replaying it only copies it. */
+const valueWeight = 1 / 4;
+/**
+ * Raft keeps thousands of older entries for slow followers, which can be gigabytes. They are not needed if the log
+ * between the two snapshots has this size.
+ */
+const followerBytesMin = 32 * 1024 * 1024;
 /** The first snapshot is cut after this time, however small the log is, because operators expect one. */
 const firstAfterMs = 30_000;
 /**
