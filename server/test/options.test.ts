@@ -216,7 +216,7 @@ describe("a wrong value is named with its flag", () => {
     ["retention", "1ms", /at least 1000 ms/],
     ["shutdown-timeout", "-1s", /shutdown-timeout/],
     ["max-payload-size", "1 potato", /not a size like 262144, 256KiB or 4GiB/],
-    ["max-payload-size", "13MiB", /at most/],
+    ["max-payload-size", "16MiB", /must be at most 16000000 bytes, but is 16MiB/],
     ["log-segment-size", "1", /at least 65536/],
   ];
 

@@ -1,4 +1,4 @@
-/** Flags for servers of tests. With the defaults, each new data directory is filled with 256 MiB of zeros. */
+/** Flags for servers of tests. With the defaults, each new data directory is filled with 68 MiB of zeros. */
 export const smallFiles = { "log-segment-size": "1MiB", "archive-reserve": "1MiB" };
 
 /** The same as variables, for a process whose command is given. */

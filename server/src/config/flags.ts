@@ -71,7 +71,7 @@ export const serverFlags: readonly ServerFlag[] = [
     min: 1,
     max: 1_000_000_000,
     description:
-      "Minimum number of log entries between two snapshots. Snapshots keep restarts fast and let Corvo delete old log files. If you set this flag and leave --snapshot-log-min unset, Corvo takes a snapshot after this many entries, whatever their size.",
+      "Minimum number of log entries between two snapshots, unless the entries have eight times the size in --snapshot-log-min. Snapshots keep restarts fast and let Corvo delete old log files. If you set this flag and leave --snapshot-log-min unset, Corvo takes a snapshot after this many entries, whatever their size.",
   },
   {
     name: "snapshot-log-min",
@@ -79,7 +79,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "8MiB",
     min: 0,
     description:
-      "Minimum growth of the log between two snapshots, which keeps Corvo from writing large snapshots too often. If the data in memory is larger than this value, its size is the minimum instead. The minimum no longer applies once the last snapshot is a minute old. Use 0 to rely only on --snapshot-threshold.",
+      "Minimum growth of the log between two snapshots, which keeps Corvo from writing large snapshots too often. If the data in memory is larger than this value, its size is the minimum instead. Payloads of 1 KiB or more count with a quarter of their size. The minimum no longer applies once the last snapshot is a minute old. Use 0 to rely only on --snapshot-threshold.",
   },
   {
     name: "read-view",
@@ -133,9 +133,9 @@ export const serverFlags: readonly ServerFlag[] = [
     kind: "bytes",
     default: "262144",
     min: 0,
-    max: 12 * mib,
+    max: 16_000_000, // The rest of a request of 16 MiB is for the job's options.
     description:
-      "Maximum size of a job's payload, in bytes or with a unit such as 1MiB. With 0, only the request size limit of 16 MiB applies.",
+      "Maximum size of a job's payload, in bytes or with a unit such as 1MiB. You can raise it to 16MB. With 0, only the request size limit of 16 MiB applies.",
   },
   {
     name: "strict-requests",

@@ -337,7 +337,7 @@ const examples: Record<string, string> = {
 function readNumber(flag: ServerFlag, raw: string): number {
   const value = flag.kind === "int" ? readInt(raw) : flag.kind === "bytes" ? readBytes(raw) : parseDuration(raw);
   if (value === undefined || Number.isNaN(value)) throw new Error(`"${raw}" is not ${examples[flag.kind]}`);
-  const unit = flag.kind === "duration" ? " ms" : "";
+  const unit = flag.kind === "duration" ? " ms" : flag.kind === "bytes" ? " bytes" : "";
   if (flag.min !== undefined && value < flag.min) throw new Error(`must be at least ${flag.min}${unit}, but is ${raw}`);
   if (flag.max !== undefined && value > flag.max) throw new Error(`must be at most ${flag.max}${unit}, but is ${raw}`);
   return value;
