@@ -85,9 +85,10 @@ export class Backlog {
       const drainedMs = performance.now();
       const left = (): number => diskMegabytesOf(directory) - diskMegabytes;
       // Space comes back in several steps, so a directory that is small enough gets some more time.
-      while (left() > leftMegabytesMax && performance.now() - drainedMs < shrinkMsMax) await wait(500);
+      const share = this.jobs / fullJobs;
+      while (left() > leftMegabytesMax && performance.now() - drainedMs < share * shrinkMsMax) await wait(500);
       const shrinkMs = performance.now() - drainedMs;
-      await wait((15_000 * this.jobs) / fullJobs);
+      await wait(share * 15_000);
       const cycleWrittenBytes = filled.writtenBytes + writtenBytesOf(pid);
       return { ...filled, drainMemory, cycleWrittenBytes, leftMegabytes: left(), shrinkMs };
     }).finally(() => rmSync(directory, { recursive: true, force: true }));
