@@ -217,7 +217,8 @@ async function rolledBack(nodes: readonly ClusterNode[], history: Added): Promis
   // Only jobs that are sent from now on are surely missing in the copy: an earlier one can be in it without a response.
   const firstNew = history.next;
   await again();
-  await until(async () => [...history.jobs.values()].some(({ n }) => n >= firstNew));
+  // A job that may have expired or been deleted would not be missed.
+  await until(async () => [...history.jobs.values()].filter(({ n }) => n >= firstNew).length >= 10);
   await Promise.all(nodes.map((node) => node.kill()));
   for (const node of nodes) {
     rmSync(dataDirOf(node), { recursive: true });

@@ -125,6 +125,7 @@ it("logs a disk that is low or hangs, also if the sync has blocked the whole pro
     shards: [{ stores: { log: { counters } } }],
     options: { dataDir: "data" },
     reports: { diskSpace: () => space },
+    diskUsage: { read: () => ({ unfinished: 9e10, finished: 1e9 }) },
     clock: { monotonicMs: () => 10_000 },
   } as never;
   const { after } = conditionLog();
@@ -140,6 +141,6 @@ it("logs a disk that is low or hangs, also if the sync has blocked the whole pro
   space.freeBytes = 1e9;
   expect(check(9)).toEqual([
     starting("error the disk is not responding"),
-    starting("warn disk space is low .*free_mib=953"),
+    starting("warn disk space is low .*free_mib=953.*start more workers"),
   ]);
 });
