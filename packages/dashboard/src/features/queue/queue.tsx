@@ -127,6 +127,7 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
         )}
         <Limits queue={queue} />
       </section>
+      <Storage queue={queue} />
       <FlowControl queue={queue.name} />
       <section className="band" aria-label="Jobs and workers">
         <div className="w4 flush">
@@ -158,7 +159,6 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
           <Workers workers={workers} />
         </div>
       </section>
-      <Storage queue={queue} />
     </>
   );
 }
