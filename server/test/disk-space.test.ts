@@ -1,5 +1,5 @@
 // A server that fills its own disk. `disk-filling.proof.test.ts` does the same with real processes and many more loads.
-import { readdirSync, statfsSync } from "node:fs";
+import { readdirSync, statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "./clean-up.js";
@@ -59,6 +59,28 @@ test.runIf(possible)(
   },
 );
 
+test.runIf(possible)("a purge frees a full disk although the segment has a job that stays", async () => {
+  const dir = smallDisk(24);
+  const server = await serve(withoutSearch, dir);
+  const staying = await server.rest.add("later", { payload });
+  const jobs = 60;
+  for (let i = 0; i < jobs; i++) {
+    await acceptsJobs(server);
+    await completeOne(server);
+  }
+  const archiveBytes = (): number => {
+    const folder = join(dir, "snapshots", "archive");
+    const segments = readdirSync(folder).filter((name) => name.endsWith(".seg"));
+    return segments.reduce((sum, name) => sum + statSync(join(folder, name)).blocks * 512, 0);
+  };
+  fillDisk(dir);
+  while ((await enqueue(server)).status === 201);
+  expect((await server.rest.post("admin/purge", { older_than: "0s" })).json.completed).toBe(jobs);
+  await eventually(server, async () => archiveBytes() < (jobs * payload.length) / 2);
+  await acceptsJobs(server);
+  expect((await server.rest.job(staying)).payload).toBe(payload);
+});
+
 test.runIf(possible)(
   "the search index and the log give way to jobs, and the index returns when there is room",
   async () => {
@@ -76,7 +98,7 @@ test.runIf(possible)(
     expect([rejected.status, rejected.json.error]).toEqual([503, expect.stringMatching(/disk is almost full/)]);
     expect((await server.rest.get("queues")).json).toMatchObject([{ completed: jobs }]);
 
-    // Deleting the jobs is enough, because the server purges by itself while space is short.
+    // Deleting the jobs is enough, because the server reclaims their space by itself.
     fillDisk(dir);
     await server.rest.delete("queues/q");
     await eventually(server, async () => statfsSync(dir).bfree * statfsSync(dir).bsize > jobs * payload.length);

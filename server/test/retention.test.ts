@@ -36,6 +36,37 @@ test("on a quiet server, jobs that finish later do not keep an expired job", asy
   expect(kept).toEqual([...Array(3).fill(false), ...Array(10).fill(true)]);
 });
 
+test("a queue's retention overrides the server's defaults for each state, until it is removed", async () => {
+  const server = await serve({ ...withoutSearch, "retention-completed": "1h" });
+  const { rest } = server;
+  const set = (body: object) => rest.post("queues/q/retention", body);
+  const queue = async () => (await rest.get("queues")).json[0];
+  expect((await set({})).json.error).toMatch(/at least one of/);
+  expect((await set({ completed_ms: -1 })).status).toBe(400);
+  expect((await set({ completed_ms: 3 * hourMs })).status).toBe(200);
+  const completed = await finishedJob(rest);
+  const cancelled = await rest.add("q");
+  await rest.post(`jobs/${cancelled}/cancel`);
+  await server.advance(2 * hourMs);
+  expect(await queue()).toMatchObject({ completed: 1, cancelled: 1, retention: { completed_ms: 3 * hourMs } });
+  expect((await queue()).finished_bytes).toBeGreaterThan(100);
+  await rest.delete("queues/q/retention");
+  await server.advance(1000);
+  expect([await exists(rest, completed), await exists(rest, cancelled)]).toEqual([false, true]);
+  expect((await queue()).retention).toBeUndefined();
+});
+
+test("--retention-max-bytes deletes the oldest finished jobs", async () => {
+  const server = await serve({ ...withoutSearch, "retention-max-bytes": "25000" });
+  const ids: string[] = [];
+  for (let i = 0; i < 5; i++) {
+    await server.rest.add(`q${i % 2}`, { payload: "x".repeat(10_000) });
+    ids.push(await complete(server.rest, `q${i % 2}`));
+    await server.advance(1000);
+  }
+  expect(await Promise.all(ids.map((id) => exists(server.rest, id)))).toEqual([false, false, false, true, true]);
+});
+
 test("a server purges right after its start", async () => {
   const first = await serve(withoutSearch);
   const id = await finishedJob(first.rest);

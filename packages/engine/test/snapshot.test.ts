@@ -81,7 +81,7 @@ test("a queue that begins with a row far behind the last one is refused before m
   const bench = filled(3000);
   const chunks = chunksOf(bench.engine).map((chunk) => Buffer.from(chunk));
   const objects = chunks.find((chunk) => chunk.includes("q1"))!;
-  const firstList = objects.indexOf("q1") + 2 + 16; // after the name and five other fields
+  const firstList = objects.indexOf("q1") + 2 + 16; // after the name and three other fields
   for (let list = 0; list < 3; list++) objects.writeInt32LE(0x7f7f7f7f, firstList + 12 * list);
   await expect(Engine.restore(bench.options, stream(chunks))).rejects.toThrow("has invalid rows");
 });

@@ -1,4 +1,5 @@
-// Starts a replica: restores its snapshot, replays its log, and connects the engine to Raft and the snapshotter.
+// Starts a replica: restores its snapshot, replays its log, and connects the engine to Raft, the snapshotter and the
+// compactor.
 
 import { Engine, type EngineOptions } from "@corvo/engine";
 import { failpoint, type Random, type Refusal } from "@corvo/protocol";
@@ -14,6 +15,7 @@ import {
   type SnapshotStore,
   type StoredSnapshot,
 } from "@corvo/storage";
+import { Compactor } from "./compactor.js";
 import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
 import { Snapshotter } from "./snapshotter.js";
@@ -71,6 +73,8 @@ export interface OpenedReplica {
   replica: Replica;
   raft: RaftNode;
   snapshotter: Snapshotter;
+  /** It does nothing until you start it. */
+  compactor: Compactor;
   /** The snapshot that the state was restored from. */
   restoredFrom: StoredSnapshot | undefined;
   /**
@@ -110,6 +114,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     },
   });
   let snapshotter: Snapshotter | undefined;
+  let compactor: Compactor | undefined;
   let superseded = false;
   const raft = await RaftNode.open({
     id: options.id,
@@ -134,6 +139,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
       let bytes = 0;
       for (const entry of entries) bytes += entry.data.length;
       snapshotter.entriesApplied(engine.appliedIndex, bytes);
+      compactor?.entriesApplied(bytes);
     },
   });
   replica.attach(raft);
@@ -152,9 +158,12 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     onNoRoom: options.onNoRoomForSnapshot,
     hasRoom: options.hasRoomForSnapshot,
   });
+  const nowMs = () => (options.logClock ?? clock).nowMs();
+  const { diskPressure } = options;
+  compactor = new Compactor({ replica, raft, log, archive, snapshots, snapshotter, clock, nowMs, diskPressure });
   failpoint("start-after-replay");
   const stop = async (): Promise<void> => {
-    await replica.drain();
+    await Promise.all([compactor.stop(), replica.drain()]);
     stopped = true;
     await snapshotter?.stop();
     await raft.stop();
@@ -164,11 +173,13 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     replica,
     raft,
     snapshotter,
+    compactor,
     restoredFrom,
     stop,
     offerSnapshot: (wanted, archiveEnd) => offerSnapshot(source, wanted, archiveEnd),
     takeSnapshot: async (ask) => {
       superseded = true;
+      await compactor.stop();
       await source.snapshotter.stop();
       const offered = await ask(engine.archiveEnd);
       return offered !== undefined && takeSnapshot({ raft, snapshots, archive }, offered);

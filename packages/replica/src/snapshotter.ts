@@ -121,16 +121,22 @@ export class Snapshotter {
    */
   async freeSpace(makeRoom: () => Promise<boolean>): Promise<void> {
     const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
-    const { clock, engine, onFatal } = this.o;
+    const { clock, engine } = this.o;
     if (isBusy()) return;
-    this.trimming = this.trim().catch(onFatal);
-    await this.trimming;
+    await this.dropFallback();
     const startMs = clock.monotonicMs();
     if (isBusy() || startMs < this.pausedUntilMs) return;
     const index = engine.appliedIndex;
     await this.cut({ isQuiet: true });
     if ((this.latest?.index ?? 1) < index && (await makeRoom()) && !isBusy()) await this.cut({ isQuiet: true });
     this.pausedUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
+  }
+
+  /** Deletes the older snapshot, and all of the log that the latest snapshot contains. */
+  async dropFallback(): Promise<void> {
+    while (this.running !== undefined) await this.running;
+    this.trimming = this.trim().catch(this.o.onFatal);
+    await this.trimming;
   }
 
   private async trim(): Promise<void> {

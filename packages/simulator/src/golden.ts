@@ -29,7 +29,7 @@ export function recordGolden(seed: number, program: readonly Step[]): GoldenLog 
     if (at % 40 !== 39) return;
     const { index, clockMs } = player.again([]);
     player.model.begin(index, clockMs);
-    subject.purge(index, clockMs, player.model.state.nowMs - 60_000);
+    subject.purge(index, clockMs, { endedBeforeMs: player.model.state.nowMs - 60_000 });
   });
   const { low, high, content } = subject.digest();
   const entries = subject.log.map(({ index, bytes }): [number, string] => [

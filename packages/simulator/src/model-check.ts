@@ -229,18 +229,27 @@ function checkReady(ready: readonly string[], shut: readonly { name: string }[],
   }
 }
 
-/** Runs retention, and checks that it removes only jobs that finished long enough ago. */
+/** Runs a purge or a retention that depends on the state, and checks that it removes only jobs that are old enough. */
 function checkPurge(subject: Subject, player: ProgramRunner, olderByMs: number): RunningCut["since"][number] {
   const { index, clockMs } = player.again([]);
   player.model.begin(index, clockMs);
   const endedBeforeMs = player.model.state.nowMs - olderByMs;
-  subject.purge(index, clockMs, endedBeforeMs);
+  const isByState = index % 2 === 0;
+  const deadMs = isByState ? 10 * olderByMs : olderByMs;
+  const what = isByState
+    ? {
+        retention: { completedMs: olderByMs, deadMs, cancelledMs: olderByMs },
+        forgetBeforeMs: endedBeforeMs,
+        erase: true,
+      }
+    : { endedBeforeMs };
+  subject.purge(index, clockMs, what);
   const purged: string[] = [];
   for (const job of player.model.jobs()) {
     if (subject.job(job.id)) continue;
     const endedMs =
       { completed: job.completedMs, dead: job.failedMs, cancelled: job.cancelledMs }[job.state as string] ?? Infinity;
-    if (endedMs >= endedBeforeMs)
+    if (endedMs >= player.model.state.nowMs - (job.state === "dead" ? deadMs : olderByMs))
       throw new Error(`retention of what ended before ${endedBeforeMs} took ${job.id}, ${job.state} since ${endedMs}`);
     purged.push(job.id);
   }
@@ -249,7 +258,7 @@ function checkPurge(subject: Subject, player: ProgramRunner, olderByMs: number):
   same(`batches ${at}`, subject.batches(), player.model.batches());
   same(`chains ${at}`, subject.chains(), player.model.chains());
   same(`children ${at}`, subject.families(), player.model.families());
-  return { index, apply: (other) => other.purge(index, clockMs, endedBeforeMs), answered: undefined };
+  return { index, apply: (other) => other.purge(index, clockMs, what), answered: undefined };
 }
 
 /** Checks that an entry with rejected commands has the same effect as an entry without them. */

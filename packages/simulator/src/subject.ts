@@ -3,8 +3,9 @@
 
 import { create, type DescMethod, toBinary } from "@bufbuild/protobuf";
 import { Engine, type EngineOptions, ValueUnreadable } from "@corvo/engine";
-import { PurgeCommandSchema, StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { commandFlags, formatJobId, isRefusal, mayNeedArchive, parseJobId, Verb } from "@corvo/protocol";
+import { type Purge, purgeCommand } from "@corvo/replica";
 import { archiveRecordOverheadBytes } from "@corvo/storage";
 import { MemoryArchive } from "./memory-archive.js";
 import type {
@@ -98,8 +99,8 @@ export class Subject {
   }
 
   /** Runs retention in its own entry. */
-  purge(index: number, clockMs: number, endedBeforeMs: number): void {
-    const bytes = encodeEntry(clockMs, [leaderCommand(Verb.PURGE, encodePlain(PurgeCommandSchema, { endedBeforeMs }))]);
+  purge(index: number, clockMs: number, what: Purge): void {
+    const bytes = encodeEntry(clockMs, [leaderCommand(Verb.PURGE, purgeCommand(what).body)]);
     this.#log.push({ index, bytes });
     this.#engine.apply(bytes, index, 1);
   }

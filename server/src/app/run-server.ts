@@ -218,6 +218,7 @@ export async function startServer(
       ...services.map(({ bulkRunner }) => bulkRunner),
       ...observers.background,
       reclaimer,
+      ...shards.map(({ compactor }) => compactor),
       ...shards.flatMap(({ view }) => view ?? []),
     ];
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);

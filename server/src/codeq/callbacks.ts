@@ -1,5 +1,6 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
+import { ArchiveDamaged } from "@corvo/storage";
 import type { Message } from "../features/webhooks/deliverer.js";
 import { plainQueue } from "../features/webhooks/sign.js";
 import { signedHeaders } from "../features/webhooks/sign-codeq.js";
@@ -15,9 +16,8 @@ export async function taskCallback(
   deps: Pick<CodeqDeps, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
   event: WebhookDeliveryRecord,
 ): Promise<Message | number | undefined> {
-  const job = event.place
-    ? deps.replica.engine.readEnded(await deps.archive.read(event.place))
-    : await endedJob(deps, event.jobId);
+  const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
+  const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
   const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
@@ -38,6 +38,11 @@ export async function taskCallback(
       1000,
     settled: (delivered) => deps.codeqMetrics.countNotification("task_result", command, delivered),
   };
+}
+
+/** The record of a callback that was dead may have been erased. The archive reports real damage by itself. */
+function ignoreErased(cause: unknown): undefined {
+  if (!(cause instanceof ArchiveDamaged)) throw cause;
 }
 
 /** The trace of the producer goes on. */

@@ -46,6 +46,7 @@ export class Shard {
   readonly replica: OpenedReplica["replica"];
   readonly raft: OpenedReplica["raft"];
   readonly snapshotter: OpenedReplica["snapshotter"];
+  readonly compactor: OpenedReplica["compactor"];
   readonly archive: Storage["archive"];
   /** Executes commands also when another node leads. */
   readonly relay: CommandRelay;
@@ -57,7 +58,7 @@ export class Shard {
 
   constructor(
     readonly stores: Storage,
-    { replica, raft, snapshotter }: OpenedReplica,
+    { replica, raft, snapshotter, compactor }: OpenedReplica,
     readonly view: View | undefined,
     readonly membership: Membership | undefined,
     { options, log }: { options: ServerOptions; log: Log },
@@ -65,9 +66,22 @@ export class Shard {
     this.replica = replica;
     this.raft = raft;
     this.snapshotter = snapshotter;
+    this.compactor = compactor;
     this.archive = stores.archive;
     this.relay = new CommandRelay(replica, membership);
     this.log = log;
+    compactor.start({
+      eraseWithinMs: options.eraseWithinMs,
+      withReserve: async (retry) => {
+        this.isRefillPaused = true;
+        await stores.archive.releaseReserve();
+        await retry().finally(() => {
+          this.isRefillPaused = false;
+        });
+      },
+      onError: (cause) =>
+        log.warn("could not erase deleted jobs from the disk; trying again later", { error: (cause as Error).message }),
+    });
     this.stopRefilling = repeat(options.clock, refillMs, () => {
       if (this.isRefillPaused) return;
       stores.space

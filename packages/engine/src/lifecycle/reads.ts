@@ -10,7 +10,16 @@ import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
 import type { SlotsOf } from "../core/reasons.js";
-import { canAccess, findJob, findQueueOf, findSeq40, isVisible, liveJobRow, notLive } from "../core/resolve.js";
+import {
+  canAccess,
+  findJob,
+  findQueueOf,
+  findSeq40,
+  isVisible,
+  liveJobRow,
+  notLive,
+  recordState,
+} from "../core/resolve.js";
 import type { State, UndeliveredJob } from "../core/state.js";
 import type { ArchivePlace } from "../core/tables/archive.js";
 import { encodeUtf8, textOf } from "../core/tables/bytes.js";
@@ -417,6 +426,27 @@ export class JobReads {
     return undefined;
   }
 
+  /** Reports whether the job with this sequence number has a row in memory. */
+  isUnfinished(seq: number): boolean {
+    return liveJobRow(this.state, seq) !== -1;
+  }
+
+  /**
+   * Reports whether a job may still need the value at this place. `found` is the job's latest record in the archive,
+   * which you must look up after the job has finished. The result is true if the job has a newer record by now.
+   */
+  isValueInUse(
+    seq: number,
+    value: ArchivePlace,
+    found: { place: ArchivePlace; bytes: Uint8Array } | undefined,
+  ): boolean {
+    if (this.isUnfinished(seq)) return this.isValueOfLiveJob(seq, value);
+    const { segment = 0, offset = 0 } = found?.place ?? {};
+    if (recordState(this.state, seq, undefined, 0, segment, offset) === -1) return true;
+    if (found === undefined || !this.ownsArchived(found.bytes, found.place)) return false;
+    return this.valuesOfRecord(found.bytes).some((one) => one.segment === value.segment && one.offset === value.offset);
+  }
+
   /** Returns the values to which an archive record refers, whether or not the record is current. */
   valuesOfRecord(bytes: Uint8Array): readonly ValueReference[] {
     return referencesOfRecord(this.state, bytes);
@@ -511,6 +541,13 @@ export class JobReads {
   get archiveUsage(): { unfinishedBytes: number; finishedBytes: number } {
     const { unfinishedBytes, finishedBytes } = this.state.archive;
     return { unfinishedBytes, finishedBytes };
+  }
+
+  /** A low estimate of the size of a snapshot. Unlike the memory of the state, it falls when jobs finish. */
+  get snapshotBytes(): number {
+    const s = this.state;
+    const tables = s.pages().map((table) => (table === s.jobs ? table.used * table.strideBytes : table.bytes));
+    return tables.reduce((sum, bytes) => sum + bytes, s.arena.liveBytes);
   }
 
   /** The index of the last entry that asked the nodes to erase deleted data from their files, or 0. */

@@ -194,7 +194,6 @@ class Deletion {
     }
     s.archive.removeCohorts(queue, cohorts);
     s.archive.noteDeletion(s.logTimeMs);
-    s.hash.mix(Hashed.purged, queue.serial, queue.finishedBytes);
   }
 
   /** Deletes the oldest cohorts of each queue and state, for as long as `isExpired` agrees. */
@@ -232,6 +231,8 @@ class Deletion {
     const [completed, dead, cancelled] = this.counts;
     const jobs = completed + dead + cancelled;
     if (jobs === 0) return;
+    // Only totals may be hashed, because the order of the queues is different after a restore.
+    this.s.hash.mix(Hashed.purged, jobs, this.s.archive.finishedBytes);
     this.s.emitQueueEvent(EventType.purged, undefined);
     const beforeMs = Math.max(endedBeforeMs, this.newestMs + 1);
     this.s.setEventData({ jobs, completed, dead, cancelled, ended_before_ms: beforeMs });

@@ -29,6 +29,8 @@ export interface ClusterOptions {
   levels?: Levels;
   /** A planted bug, which the checks must find. */
   bug?: Bug;
+  /** Starts the compactor on every node, with this time limit. */
+  eraseWithinMs?: number;
 }
 
 /** The same seed always gives the same run. */

@@ -192,6 +192,8 @@ export class Machine {
     });
     if (!alive()) return;
     const { replica, raft } = opened;
+    const { eraseWithinMs } = options;
+    if (eraseWithinMs !== undefined) opened.compactor.start({ eraseWithinMs, onError: end });
     const nodes = new ClusterNodes({
       replica,
       raft: raftOf(options.bug, raft),

@@ -293,8 +293,8 @@ export class Model {
   }
 
   /**
-   * Removes the jobs that retention has removed in the engine. The model cannot predict them, because it has no archive
-   * segments.
+   * Removes the jobs that retention has removed in the engine. The model cannot predict them, because it has no
+   * cohorts.
    */
   purged(ids: Iterable<string>, endedBeforeMs: number): void {
     for (const id of ids) this.state.jobs.delete(id);

@@ -15,6 +15,7 @@ import {
   headerFields,
   ObjectType,
   ObjectWriter,
+  unusedPageBytes,
   writeChunk,
 } from "./format.js";
 import { eventsPerObject, NumberList, writeEvents, writeNumbers, writeQueue, writeWorker } from "./objects.js";
@@ -224,8 +225,13 @@ class Cut implements SnapshotCut, ObjectCut {
   private pageChunk(): Uint8Array | undefined {
     for (; this.at < this.tables.length; this.at++, this.part = 0) {
       const { pages, pageBytes } = this.tables[this.at];
-      const count = Math.min(pages.pages - this.part, Math.floor(chunkBytesMax / pageBytes));
-      if (count === 0) continue;
+      if (this.part === pages.pages) continue;
+      const count = pages.countUsed(Math.min(pages.pages - this.part, Math.floor(chunkBytesMax / pageBytes)));
+      if (count === 0) {
+        pages.take();
+        this.part++;
+        return writeChunk(ChunkKind.pages, this.at, 0, unusedPageBytes).chunk;
+      }
       const { chunk } = writeChunk(ChunkKind.pages, this.at, count, count * pageBytes);
       for (let i = 0; i < count; i++) chunk.set(pages.take()!, chunkHeaderBytes + i * pageBytes);
       this.part += count;
@@ -240,7 +246,7 @@ class Cut implements SnapshotCut, ObjectCut {
     const to = Math.min(segment.used, this.part + chunkBytesMax);
     const { chunk, words } = writeChunk(ChunkKind.texts, segment.number, segment.used, 8 + to - this.part);
     new Uint32Array(words.buffer, chunkHeaderBytes, 1)[0] = this.part;
-    chunk.set(segment.bytes.subarray(this.part, to), chunkHeaderBytes + 8);
+    segment.copy(this.part, chunk.subarray(chunkHeaderBytes + 8));
     this.part = to;
     if (to === segment.used) {
       this.at++;

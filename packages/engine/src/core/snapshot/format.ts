@@ -17,7 +17,10 @@ export const ChunkKind = {
   header: 1,
   /** A part of the stream of objects: lists of numbers, queues, workers and events. */
   objects: 2,
-  /** Pages of a table. The parameters are the table's number and the number of pages. */
+  /**
+   * Pages of a table. The parameters are the table's number and the number of pages. A chunk with 0 pages stands for one
+   * page without used rows, and has `unusedPageBytes` of padding.
+   */
   pages: 3,
   /**
    * A part of an arena segment. The parameters are the segment's number and size. The body starts with the part's
@@ -31,6 +34,9 @@ export const ChunkKind = {
 export const chunkHeaderBytes = 16;
 /** Chunks are small enough that writing one does not stall the event loop. */
 export const chunkBytesMax = 512 * 1024;
+
+/** This padding keeps a forged snapshot from claiming far more memory than its size. */
+export const unusedPageBytes = 1024;
 
 /** The types of objects. Each object in the stream consists of its length, its type and its content. */
 export const ObjectType = { numbers: 1, queue: 2, worker: 3, done: 5, events: 6 } as const;

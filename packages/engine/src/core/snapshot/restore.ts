@@ -10,7 +10,15 @@ import { expiryField, JobState, timerField } from "../tables/job-table.js";
 import { pageRows } from "../tables/pages.js";
 import { priorities } from "../tables/queues.js";
 import { indexNamespaces } from "../tenant.js";
-import { ChunkKind, chunkHeaderBytes, type Header, headerFields, ObjectType, snapshotMagic } from "./format.js";
+import {
+  ChunkKind,
+  chunkHeaderBytes,
+  type Header,
+  headerFields,
+  ObjectType,
+  snapshotMagic,
+  unusedPageBytes,
+} from "./format.js";
 import { NumberList, type NumberLists, readObject } from "./objects.js";
 
 /**
@@ -76,7 +84,8 @@ class Restore {
         const table = this.s.pages()[a];
         ensure(table !== undefined && this.objectsDone, `pages of table ${a}`);
         const pageBytes = table.strideBytes * pageRows;
-        ensure(body.length === b * pageBytes, `wrong length of the pages of table ${a}`);
+        ensure(body.length === (b * pageBytes || unusedPageBytes), `wrong length of the pages of table ${a}`);
+        if (b === 0) table.restorePage(new Uint8Array(pageBytes));
         for (let i = 0; i < b; i++) table.restorePage(body.subarray(i * pageBytes, (i + 1) * pageBytes));
         break;
       }

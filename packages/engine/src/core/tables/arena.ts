@@ -14,6 +14,8 @@ const segmentsMax = 1 << (32 - offsetBits);
  */
 const fullShare = 0.75;
 const headerBytes = 8;
+/** Replaces the owner in the header of a text that was freed, so that snapshots can leave the text out. */
+const noOwner = -(2 ** 31);
 /** This many empty segments are kept for reuse. */
 const sparesMax = 8;
 /** A full segment is compacted when less than this fraction of it is still in use. */
@@ -48,6 +50,8 @@ class Segment {
   sparse = false;
   /** Whether a snapshot is reading the segment, so that it must not be overwritten. */
   held = false;
+  /** The headers of the texts that were freed while the segment was held. The snapshot still needs those texts. */
+  freedWhileHeld: number[] = [];
   constructor(
     readonly number: number,
     bytes: number,
@@ -149,6 +153,8 @@ export class Arena {
     segment.live -= size;
     this.liveBytes -= size;
     if (segment.live < 0) throw new InvariantBroken(`segment ${segment.number} lost more texts than it contained`);
+    if (segment.held) segment.freedWhileHeld.push((address & offsetMask) << 1);
+    else segment.words[(address & offsetMask) << 1] = noOwner;
     if (!segment.sealed) return;
     if (segment.live === 0) this.drop(segment);
     else if (!segment.sparse && segment.live < segment.used * sparseShare) this.markSparse(segment);
@@ -221,7 +227,7 @@ export class Arena {
       const address = ((victim.number << offsetBits) | (at >>> 3)) >>> 0;
       this.victimAt += size;
       budget -= 64;
-      if (!owners.holds(kind, owner, address)) continue;
+      if (owner === noOwner || !owners.holds(kind, owner, address)) continue;
       budget -= size;
       owners.moved(kind, owner, this.put(kind, owner, victim.bytes, at + headerBytes, at + headerBytes + length));
       this.free(address);
@@ -263,10 +269,13 @@ export class Arena {
     const segments = this.segments.filter((segment) => segment !== undefined && segment.used > 0) as Segment[];
     for (const segment of segments) segment.held = true;
     return {
-      parts: segments.map((segment) => ({ number: segment.number, used: segment.used, bytes: segment.bytes })),
+      parts: segments.map((segment) => new SegmentCut(segment)),
       end: () => {
         this.holding = false;
-        for (const segment of segments) segment.held = false;
+        for (const segment of segments) {
+          segment.held = false;
+          for (const header of segment.freedWhileHeld.splice(0)) segment.words[header] = noOwner;
+        }
       },
     };
   }
@@ -325,10 +334,9 @@ export class Arena {
       for (let at = 0; at < segment.used; ) {
         const lengthAndKind = segment.words[(at >>> 2) + 1];
         const size = (headerBytes + (lengthAndKind >>> 2) + 7) & ~7;
-        if (
-          owners.holds(lengthAndKind & 3, segment.words[at >>> 2], ((segment.number << offsetBits) | (at >>> 3)) >>> 0)
-        )
-          live += size;
+        const owner = segment.words[at >>> 2];
+        const address = ((segment.number << offsetBits) | (at >>> 3)) >>> 0;
+        if (owner !== noOwner && owners.holds(lengthAndKind & 3, owner, address)) live += size;
         at += size;
       }
       ensure(live === segment.live, `segment ${segment.number}: ${live} live bytes, not ${segment.live}`);
@@ -343,6 +351,38 @@ export class Arena {
 }
 
 export interface ArenaCut {
-  readonly parts: { readonly number: number; readonly used: number; readonly bytes: Uint8Array }[];
+  readonly parts: SegmentCut[];
   end(): void;
+}
+
+/** A segment as it was when a snapshot started. */
+class SegmentCut {
+  readonly number: number;
+  readonly used: number;
+  /** The offset of the first text that has not been copied completely. */
+  private textAt = 0;
+
+  constructor(private readonly segment: Segment) {
+    this.number = segment.number;
+    this.used = segment.used;
+  }
+
+  /**
+   * Fills `into` with the bytes from the offset `from` on. Call it for consecutive ranges. Freed texts and padding
+   * become zeros, because they can have the payloads of deleted jobs.
+   */
+  copy(from: number, into: Uint8Array): void {
+    const { bytes, words } = this.segment;
+    const to = from + into.length;
+    into.set(bytes.subarray(from, to));
+    while (this.textAt < to) {
+      const start = this.textAt + headerBytes;
+      const end = start + (words[(this.textAt >>> 2) + 1] >>> 2);
+      const next = (end + 7) & ~7;
+      if (words[this.textAt >>> 2] === noOwner) into.fill(0, Math.max(0, start - from), next - from);
+      else if (next <= to) for (let at = end; at < next; at++) into[at - from] = 0;
+      if (next > to) return;
+      this.textAt = next;
+    }
+  }
 }

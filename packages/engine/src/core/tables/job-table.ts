@@ -141,6 +141,12 @@ export class JobTable extends Pages {
   }
 
   /** Rebuilds the list of free rows after a snapshot was loaded. */
+  /** The table never shrinks, but the snapshots should after a backlog has drained. */
+  override isUnused(page: Uint8Array): boolean {
+    for (let at = B.state; at < page.length; at += strideBytes) if (page[at] !== 0) return false;
+    return true;
+  }
+
   restored(rows: number): void {
     this.finishRestore(rows, (row) => this.state(row) === 0);
   }

@@ -99,6 +99,11 @@ export class Pages {
     this.u8.push(new Uint8Array(buffer));
   }
 
+  /** Reports whether a copy of a page has no used rows, so that a snapshot may replace it with zeros. */
+  isUnused(_page: Uint8Array): boolean {
+    return false;
+  }
+
   /** Starts a snapshot of the current rows. The table may keep changing while the snapshot is read. */
   cut(): PagesCut {
     if (this.cutting !== undefined) throw new InvariantBroken("two cuts of one table at the same time");
@@ -166,6 +171,13 @@ export class PagesCut {
   keep(page: number): void {
     if (page < this.next || page >= this.pages || this.copies[page] !== undefined) return;
     this.copies[page] = this.table.u8[page].slice();
+  }
+
+  /** Returns how many of the next pages have used rows, up to the first that has none, and at most `max`. */
+  countUsed(max: number): number {
+    let page = this.next;
+    while (page < this.next + max && !this.table.isUnused(this.copies[page] ?? this.table.u8[page])) page++;
+    return page - this.next;
   }
 
   /** Returns the next page, which is valid until the table changes. */

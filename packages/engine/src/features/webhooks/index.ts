@@ -379,7 +379,7 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
   };
 }
 
-/** Only a callback has a `url`. Its `place` is the archive record of its job, until retention drops that segment. */
+/** Only a callback has a `url`. Its `place` is the archive record of its job, which is kept while the delivery is pending. */
 function readDelivery(s: State, delivery: DeliveryRow) {
   const { serial, webhook, key: eventId, dead, attempts, lastStatus, deadMs, segment, offset } = delivery;
   const r = delivery.read(deliveryReader);

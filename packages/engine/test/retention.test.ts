@@ -1,0 +1,194 @@
+import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { PurgeCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { CancelJobRequestSchema, MoveJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
+import {
+  AckRequestSchema,
+  EnqueueRequestSchema,
+  EnqueueResponseSchema,
+  FetchRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { findVerb, parseJobId, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import type { State } from "../src/core/state.js";
+import { Bench } from "./kit.js";
+
+const hourMs = 3_600_000;
+const defaults = { completedMs: BigInt(hourMs), deadMs: BigInt(hourMs), cancelledMs: BigInt(hourMs) };
+
+class Server extends Bench {
+  send<S extends DescMessage>(verb: number, schema: S, request: MessageInitShape<S>): Uint8Array {
+    const { bytes, refusal } = this.apply({ verb: verb as Verb, body: toBinary(schema, create(schema, request)) });
+    if (refusal !== undefined) throw new Error(refusal.message);
+    return bytes!;
+  }
+  add(queue: string, payloadJson = "{}", callbackUrl = ""): string {
+    const response = this.send(Verb.ENQUEUE, EnqueueRequestSchema, { queue, payloadJson, callbackUrl });
+    return fromBinary(EnqueueResponseSchema, response).jobId;
+  }
+  act(verb: Verb, jobId: string): string {
+    this.send(verb, CancelJobRequestSchema, { jobId });
+    return jobId;
+  }
+  cancelled(queue: string, payloadJson?: string): string {
+    return this.act(Verb.CANCEL, this.add(queue, payloadJson));
+  }
+  complete(queue: string, jobId = this.add(queue)): string {
+    this.send(Verb.FETCH, FetchRequestSchema, { queues: [queue], workerId: "w" });
+    this.send(Verb.ACK, AckRequestSchema, { jobId });
+    return jobId;
+  }
+  setRetention(request: MessageInitShape<typeof setRetention.input>): void {
+    this.send(findVerb(setRetention)!, setRetention.input, request);
+  }
+  /** Lets time pass, and purges like the leader. Returns whether that took a log entry. */
+  expire(afterMs: number, retention: object = {}): boolean {
+    this.nowMs += afterMs;
+    const request = create(PurgeCommandSchema, { retention: { ...defaults, ...retention } });
+    const body = toBinary(PurgeCommandSchema, request);
+    const isNeeded = this.engine.wouldPurge(body, this.nowMs);
+    if (isNeeded) this.apply({ verb: Verb.PURGE, body });
+    this.engine.checkInvariants();
+    return isNeeded;
+  }
+  exist(...ids: string[]): boolean[] {
+    return ids.map((id) => this.job(id) !== undefined);
+  }
+}
+const { setRetention } = StorageService.method;
+
+test("each queue and state has its own retention, and a purge is needed only when something expires", async () => {
+  const server = new Server();
+  server.setRetention({ name: "short", completedMs: 1000n });
+  server.setRetention({ name: "short", deadMs: 5n });
+  const ids = [server.complete("short"), server.cancelled("short"), server.complete("other")];
+  expect([server.expire(0), server.expire(1000)]).toEqual([true, false]);
+  expect(server.exist(...ids)).toEqual([true, true, true]);
+  expect([server.expire(1), server.expire(1000)]).toEqual([true, false]);
+  expect(server.exist(...ids)).toEqual([false, true, true]);
+  expect(server.engine.queues()[1]).toMatchObject({
+    completed: 0,
+    cancelled: 1,
+    retention: { completedMs: 1000, deadMs: 5, cancelledMs: undefined },
+  });
+  expect((await server.restored()).contentDigest()).toBe(server.engine.contentDigest());
+  server.expire(hourMs);
+  expect(server.exist(...ids)).toEqual([false, false, false]);
+  expect([server.engine.archiveSegments, server.engine.archiveUsage.finishedBytes]).toEqual([[], 0]);
+});
+
+test("a restored replica purges to the same state, although it lists the queues in another order", async () => {
+  const server = new Server();
+  server.keepLog = true;
+  for (const queue of ["a", "b"]) server.cancelled(queue);
+  server.send(Verb.DESTROY_QUEUE, QueueService.method.destroyQueue.input, { name: "a" });
+  server.cancelled("c");
+  server.expire(2 * hourMs);
+  expect(await server.differsAfterRestart()).toBeUndefined();
+});
+
+test("a job never expires early, and at most half a percent of its retention late", () => {
+  const server = new Server();
+  server.cancelled("other");
+  server.expire(0);
+  const ended: [id: string, atMs: number][] = [];
+  for (let step = 0; step < 40; step++) {
+    ended.push([server.cancelled("q"), server.nowMs]);
+    server.expire(5000);
+  }
+  server.expire(hourMs - 250_000);
+  for (let step = 0; step < 60; step++) {
+    server.expire(5000);
+    for (const [id, atMs] of ended) {
+      const ageMs = server.nowMs - atMs;
+      if (ageMs <= hourMs || ageMs > hourMs * 1.005) expect(server.exist(id)).toEqual([ageMs <= hourMs]);
+    }
+  }
+});
+
+test("a limit in bytes deletes the oldest finished jobs, of one queue or of all", () => {
+  const server = new Server();
+  server.setRetention({ name: "limited", maxBytes: 5000n });
+  const payload = JSON.stringify("x".repeat(400));
+  const [other, pending] = [server.cancelled("other", payload), server.add("limited", payload)];
+  const ids = Array.from({ length: 30 }, () => server.cancelled("limited", payload));
+  server.expire(0);
+  const { cancelled, finishedBytes } = server.engine.queues()[0];
+  expect(finishedBytes).toBeLessThanOrEqual(5000);
+  expect(finishedBytes).toBeGreaterThan(4400);
+  expect(server.exist(...ids)).toEqual(ids.map((_, i) => i >= ids.length - cancelled));
+  expect(server.exist(other, pending)).toEqual([true, true]);
+  server.expire(0, { maxBytes: 1200n, shardMaxBytes: 1200n });
+  expect(server.exist(other, pending, ...ids.slice(-3))).toEqual([false, true, false, true, true]);
+});
+
+test("segments, marks and tombstones go although an older job stays", () => {
+  const server = new Server({ archiveSegmentBytesMax: 1000 });
+  server.setRetention({ name: "kept", cancelledMs: BigInt(1000 * hourMs) });
+  const kept = server.cancelled("kept");
+  for (let i = 0; i < 50; i++) {
+    const id = server.act(Verb.CANCEL, server.act(Verb.RETRY, server.cancelled("q")));
+    if (i % 2 === 0) server.act(Verb.DELETE, id);
+  }
+  const { marks, deleted } = (server.engine as unknown as { state: State }).state;
+  expect([marks.used, deleted.used > 1]).toEqual([25, true]);
+  server.expire(2 * hourMs);
+  server.send(Verb.PURGE, PurgeCommandSchema, { forgetBeforeMs: BigInt(server.nowMs) });
+  expect([marks.used, deleted.used, server.engine.archiveSegments.length]).toEqual([0, 0, 1]);
+  expect(server.exist(kept)).toEqual([true]);
+});
+
+test.each(["retried", "moved"])("the old record of a %s job stays invalid after the new one has expired", (how) => {
+  const server = new Server();
+  server.setRetention({ name: "q", completedMs: 0n });
+  server.setRetention({ name: "short", cancelledMs: 0n });
+  const [neighbour, jobId] = [server.cancelled("q"), server.cancelled("q")];
+  const { seq40: seq } = parseJobId(jobId)!;
+  const old = server.archive.records.get(seq)!;
+  if (how === "retried") server.complete("q", server.act(Verb.RETRY, jobId));
+  else server.send(Verb.MOVE, MoveJobRequestSchema, { jobId, queue: "short" });
+  server.expire(1);
+  server.archive.records.set(seq, old); // Compaction has erased the new record.
+  expect(server.exist(neighbour, jobId)).toEqual([true, false]);
+  expect(() => server.act(Verb.RETRY, jobId)).toThrow(/not found/);
+});
+
+test("a pending callback keeps its job from expiring, and the job's record on disk after a deletion", () => {
+  const server = new Server();
+  server.setRetention({ name: "q", completedMs: 0n });
+  const id = server.complete("q", server.add("q", "{}", "https://example.com/done"));
+  server.expire(1000);
+  expect(server.exist(id)).toEqual([true]);
+  server.act(Verb.DELETE, id);
+  server.expire(1000);
+  expect([server.archive.records.size, server.engine.pinnedSegments, server.expire(1000)]).toEqual([
+    1,
+    new Set([1]),
+    false,
+  ]);
+});
+
+test("a snapshot has neither the payloads nor the rows of deleted jobs", async () => {
+  const server = new Server({ eventsKept: 16 });
+  const ids = Array.from({ length: 4000 }, (_, i) => server.add("q", i % 2 === 0 && i < 500 ? '"kept"' : '"secret"'));
+  const snapshot = (whileRunning = () => {}): Buffer => {
+    const cut = server.engine.cut();
+    whileRunning();
+    const chunks: Uint8Array[] = [];
+    for (let chunk = cut.next(); chunk !== undefined; chunk = cut.next()) chunks.push(chunk);
+    cut.release();
+    return Buffer.concat(chunks);
+  };
+  const secrets = ids.filter((_, i) => i % 2 === 1 || i >= 500);
+  const count = (bytes: Buffer, text: string) => bytes.toString("latin1").split(text).length - 1;
+  for (const id of secrets.splice(0, 1000)) server.act(Verb.DELETE, id);
+  const before = snapshot(() => secrets.map((id) => server.act(Verb.DELETE, id)));
+  expect(count(before, "secret")).toBe(secrets.length);
+  const after = snapshot();
+  expect([count(after, "secret"), count(after, "kept")]).toEqual([0, 250]);
+  expect(before.length - after.length).toBeGreaterThan(300_000);
+  const restored = await server.restored();
+  restored.checkInvariants();
+  expect(restored.contentDigest()).toBe(server.engine.contentDigest());
+});

@@ -1,0 +1,319 @@
+// Gives back the disk space of deleted data, and erases that data from all files within a set time. Every node does this
+// by itself, and nothing that it does changes the replicated state.
+//
+// There are three reasons to act:
+// - An archive segment is mostly garbage. It is compacted, which copies at most as many bytes as it frees.
+// - The leader has asked for an erasure, which it does when half of `eraseWithinMs` has passed since a deletion. The node
+//   then replaces its snapshots and its log, and compacts every segment that has any garbage. So however much is deleted,
+//   erasure writes two snapshots and each affected segment only once in that time.
+// - The node has become quiet, and its log and snapshots are much larger than its state, as after a backlog.
+
+import { snapshotArchiveEnd } from "@corvo/engine";
+import { repeat } from "@corvo/protocol";
+import { type ArchivedRecord, type ArchiveStore, archiveRecordOverheadBytes, DiskFull } from "@corvo/storage";
+import type { FinishedJob } from "./archive-lookup.js";
+import { HistoryErasure, type HistoryParts } from "./history-erasure.js";
+
+export interface CompactorParts extends HistoryParts {
+  archive: ArchiveStore;
+  /** Reads the clock of the log's timestamps. */
+  nowMs: () => number;
+  diskPressure: () => boolean;
+}
+
+export interface CompactorOptions {
+  /** The time from a job's deletion until no file has it any more. */
+  eraseWithinMs: number;
+  /** Erases deleted jobs from derived files, such as the search index. Resolves to false if it must be called again. */
+  eraseDerived?: () => Promise<boolean>;
+  /** Gives the disk's reserved space to a compaction that did not fit, for as long as `retry` runs. */
+  withReserve?: (retry: () => Promise<unknown>) => Promise<unknown>;
+  /** Called when a step has failed, for example on a full disk. The step is retried later. */
+  onError: (cause: unknown) => void;
+}
+
+/** A node is quiet if it logs less than `quietBytesMax` in this time, and a segment if nothing in it is deleted. */
+const quietMs = 10_000;
+const quietBytesMax = 1024 * 1024;
+/** Less space than this is not worth two snapshots. */
+const shrinkBytesMin = 32 * 1024 * 1024;
+
+/** The remaining steps of an erasure. */
+interface Erasure {
+  /** The engine's `erasureIndex` that this erasure satisfies, or 0 if it only frees space. */
+  readonly index: number;
+  history: HistoryErasure | undefined;
+  hasDerived: boolean;
+  /** The segments to compact. They are known when the snapshots have been replaced. */
+  segments: Set<number> | undefined;
+}
+
+export class Compactor {
+  /** How many segments have been rewritten, and how many erasures have been completed, since startup. */
+  readonly counters = { compactions: 0, erasures: 0 };
+  private options: CompactorOptions | undefined;
+  private stopTimer = (): void => {};
+  private running: Promise<void> | undefined;
+  private hasDroppedOrphans = false;
+  private erasure: Erasure | undefined;
+  /** The engine's `erasureIndex` when the last pass began, and the highest one that has been satisfied. */
+  private seenIndex = 0;
+  private erasedIndex = 0;
+  /** The monotonic time before which a failed erasure is not continued. */
+  private retryAtMs = 0;
+  /** For each segment that is mostly garbage, the bytes in use, and the monotonic time from which to compact it. */
+  private sparse = new Map<number, { liveBytes: number; dueMs: number }>();
+  /** The period in which log bytes are being counted, to tell whether the node is quiet. */
+  private period = { startMs: 0, logBytes: 0 };
+  private shrinkCheckedIndex = 0;
+  private finishedBytesPeak = 0;
+  /** The excess that the last erasure could not remove, because `Engine.snapshotBytes` is only an estimate. */
+  private stubbornBytes = 0;
+
+  constructor(private readonly parts: CompactorParts) {}
+
+  /** Nothing is compacted before this call. */
+  start(options: CompactorOptions): void {
+    const { clock } = this.parts;
+    this.options = options;
+    this.period.startMs = clock.monotonicMs();
+    this.stopTimer = repeat(clock, Math.min(1000, options.eraseWithinMs / 10), () => this.check());
+  }
+
+  /** Resolves when the current step has ended, or after a second, because a step can be waiting for a backup. */
+  async stop(): Promise<void> {
+    this.options = undefined;
+    this.stopTimer();
+    const { running } = this;
+    if (running === undefined) return;
+    await new Promise<void>((resolve) => {
+      const cancel = this.parts.clock.after(1000, resolve);
+      void running.then(cancel).then(resolve);
+    });
+  }
+
+  get isIdle(): boolean {
+    return this.running === undefined;
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.running;
+  }
+
+  /** Call this after entries of this size were applied. It is cheap. */
+  entriesApplied(bytes: number): void {
+    this.period.logBytes += bytes;
+    if (this.parts.replica.engine.erasureIndex !== this.seenIndex) this.check();
+  }
+
+  private check(): void {
+    const { options } = this;
+    if (options === undefined) return;
+    const { replica } = this.parts;
+    if (this.shouldRequestErasure(options)) replica.purge({ erase: true });
+    if (this.running !== undefined) return;
+    this.seenIndex = replica.engine.erasureIndex;
+    this.running = this.pass(options).finally(() => {
+      this.running = undefined;
+      this.entriesApplied(0);
+    });
+  }
+
+  private shouldRequestErasure({ eraseWithinMs }: CompactorOptions): boolean {
+    const { replica, nowMs, diskPressure } = this.parts;
+    const { deletedSinceMs, archiveEnd } = replica.engine;
+    if (deletedSinceMs === 0) return false;
+    if (nowMs() >= deletedSinceMs + eraseWithinMs / 2) return true;
+    // The request also seals the open segment, whose garbage cannot wait on a full disk.
+    return diskPressure() && this.garbageBytes(archiveEnd.segment) > archiveEnd.offset / 2;
+  }
+
+  private async pass(options: CompactorOptions): Promise<void> {
+    const { clock, diskPressure } = this.parts;
+    await this.attempt(() => this.dropOrphans());
+    await this.attempt(() => this.compactSparseSegments());
+    // A full disk has no room for a new log segment and two snapshots.
+    if (diskPressure() || clock.monotonicMs() < this.retryAtMs) return;
+    const isOk = await this.attempt(async () => {
+      this.erasure ??= await this.nextErasure(options);
+      return this.erasure === undefined || (await this.advance(this.erasure, options));
+    });
+    if (!isOk) this.retryAtMs = clock.monotonicMs() + Math.min(60_000, options.eraseWithinMs / 10);
+  }
+
+  /** Resolves to false if the step has failed or returned false. */
+  private async attempt(step: () => Promise<unknown>): Promise<boolean> {
+    try {
+      this.assertRunning();
+      return (await step()) !== false;
+    } catch (cause) {
+      this.options?.onError(cause);
+      return false;
+    }
+  }
+
+  private readonly assertRunning = (): void => {
+    if (this.options === undefined) throw new Error("the compactor has been stopped");
+  };
+
+  /** Deletes the segments that the engine had dropped before its snapshot, but that a crash has left on disk. */
+  private async dropOrphans(): Promise<void> {
+    if (this.hasDroppedOrphans) return;
+    this.hasDroppedOrphans = true;
+    const { archive, replica } = this.parts;
+    const { engine } = replica;
+    const isOrphan = (n: number) => n < engine.archiveEnd.segment && engine.liveBytesOfSegment(n) === undefined;
+    const orphans = archive.segments().filter(isOrphan);
+    if (orphans.length > 0) await archive.dropSegments(orphans);
+  }
+
+  private garbageBytes(segment: number): number {
+    const { archive, replica } = this.parts;
+    const liveBytes = replica.engine.liveBytesOfSegment(segment);
+    return liveBytes === undefined ? 0 : archive.storedBytes(segment) - liveBytes;
+  }
+
+  private async compactSparseSegments(): Promise<void> {
+    const { archive, replica, clock, diskPressure } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const before = this.sparse;
+    this.sparse = new Map();
+    for (const number of archive.segments()) {
+      const liveBytes = replica.engine.liveBytesOfSegment(number) ?? 0;
+      // On a full disk, a smaller gain is worth the copy.
+      if (liveBytes === 0 || this.garbageBytes(number) < (diskPressure() ? liveBytes / 8 : liveBytes)) continue;
+      // A segment that keeps losing records will probably be empty soon, and then needs no copy.
+      const known = before.get(number);
+      const dueMs = nowMs + (diskPressure() ? 0 : quietMs);
+      this.sparse.set(number, known?.liveBytes === liveBytes ? known : { liveBytes, dueMs });
+    }
+    const openSegment = replica.engine.archiveEnd.segment;
+    const due = [...this.sparse].filter(([number, { dueMs }]) => dueMs <= nowMs && number !== openSegment);
+    if (due.length === 0) return;
+    for (const [, segment] of due) segment.dueMs = nowMs + quietMs;
+    const replayedFrom = await this.firstReplayedSegment();
+    for (const [number, segment] of due) {
+      if (number >= replayedFrom) break;
+      const compact = () => this.compact(number);
+      const retryWithReserve = (cause: unknown) => {
+        if (!(cause instanceof DiskFull) || this.options?.withReserve === undefined) throw cause;
+        return this.options.withReserve(compact);
+      };
+      await this.attempt(() => compact().catch(retryWithReserve));
+      segment.dueMs = clock.monotonicMs() + 6 * quietMs;
+    }
+  }
+
+  /** Returns the first segment that a start from one of the snapshots would append to. It must not be compacted. */
+  private async firstReplayedSegment(): Promise<number> {
+    const { snapshots, snapshotter } = this.parts;
+    await snapshotter.settled(); // It would delete the file that is read here.
+    const oldest = (await snapshots.list()).at(-1);
+    if (oldest !== undefined)
+      for await (const chunk of snapshots.read(oldest)) return snapshotArchiveEnd(chunk).segment;
+    return 0;
+  }
+
+  /** Resolves to false if the segment has to wait. */
+  private async compact(segment: number): Promise<boolean> {
+    const { archive, replica } = this.parts;
+    if (this.garbageBytes(segment) <= 0) return true;
+    if (replica.engine.pinnedSegments.has(segment)) return false;
+    let remainingBytes = archive.storedBytes(segment);
+    await archive.compact(segment, async (records) => {
+      const inUse = await this.findInUse(records);
+      for (const [i, { bytes }] of records.entries())
+        if (!inUse[i]) remainingBytes -= bytes.length + archiveRecordOverheadBytes;
+      // Erasing cannot be undone, so the engine's count of bytes must agree with what it says about each record.
+      if (remainingBytes < (replica.engine.liveBytesOfSegment(segment) ?? 0))
+        throw new Error(`archive segment ${segment} was not compacted, because it would lose records that are in use`);
+      return inUse;
+    });
+    this.counters.compactions++;
+    return true;
+  }
+
+  private async findInUse(records: readonly ArchivedRecord[]): Promise<boolean[]> {
+    const { archive, replica } = this.parts;
+    const { engine } = replica;
+    const owners = records.filter(({ isValue, seq }) => isValue && !engine.isUnfinished(seq)).map(({ seq }) => seq);
+    const unfinished = records.map(({ isValue, seq, place }) => isValue && engine.isValueOfLiveJob(seq, place));
+    const found = new Map<number, FinishedJob>();
+    await archive.findEach([...new Set(owners)], ({ seq, place, bytes }) => {
+      found.set(seq, { place, bytes: new Uint8Array(bytes) });
+    });
+    this.assertRunning();
+    return records.map(({ isValue, seq, place, bytes }, i) =>
+      isValue ? unfinished[i] || engine.isValueInUse(seq, place, found.get(seq)) : engine.ownsArchived(bytes, place),
+    );
+  }
+
+  private async nextErasure(options: CompactorOptions): Promise<Erasure | undefined> {
+    const { replica, log, snapshots } = this.parts;
+    const graceMs = Math.min(quietMs, options.eraseWithinMs / 20);
+    const history = () => new HistoryErasure(this.parts, graceMs, this.assertRunning);
+    const index = replica.engine.erasureIndex;
+    if (index > this.erasedIndex) {
+      // After a restart, the last process has usually done this part.
+      const isClean = log.firstIndex > index && (await snapshots.list()).every((one) => one.index >= index);
+      return { index, history: isClean ? undefined : history(), hasDerived: true, segments: undefined };
+    }
+    if (!(await this.isWorthShrinking())) return undefined;
+    return { index: 0, history: history(), hasDerived: true, segments: new Set() };
+  }
+
+  /** Resolves to false if a step has to be retried after a pause. */
+  private async advance(erasure: Erasure, { eraseDerived }: CompactorOptions): Promise<boolean> {
+    const { archive, replica, log } = this.parts;
+    if (erasure.history !== undefined && !(await erasure.history.advance())) return true;
+    erasure.history = undefined;
+    if (erasure.segments === undefined) {
+      const replayedFrom = await this.firstReplayedSegment();
+      erasure.segments = new Set(archive.segments().filter((number) => number < replayedFrom));
+    }
+    for (const number of erasure.segments)
+      if (this.garbageBytes(number) <= 0 || (await this.attempt(() => this.compact(number))))
+        erasure.segments.delete(number);
+    if (erasure.hasDerived && eraseDerived !== undefined) erasure.hasDerived = !(await this.attempt(eraseDerived));
+    else erasure.hasDerived = false;
+    // The log keeps its entries on a full disk, and for a follower that is catching up. Then everything starts again.
+    const isLogLeft = log.firstIndex <= erasure.index;
+    if (isLogLeft || erasure.hasDerived || erasure.segments.size > 0) {
+      if (isLogLeft || erasure.index === 0 || replica.engine.erasureIndex > erasure.index) this.erasure = undefined;
+      return false;
+    }
+    this.erasure = undefined;
+    this.erasedIndex = Math.max(this.erasedIndex, erasure.index);
+    if (erasure.index > 0) this.counters.erasures++;
+    this.finishedBytesPeak = 0;
+    this.stubbornBytes = await this.excessSnapshotBytes();
+    return true;
+  }
+
+  /** Reports whether the node is quiet, and new snapshots would free much more space than they take. */
+  private async isWorthShrinking(): Promise<boolean> {
+    const { replica, log, clock } = this.parts;
+    const { engine } = replica;
+    const { finishedBytes } = engine.archiveUsage;
+    this.finishedBytesPeak = Math.max(this.finishedBytesPeak, finishedBytes);
+    const { startMs, logBytes } = this.period;
+    if (clock.monotonicMs() < startMs + quietMs) return false;
+    this.period = { startMs: clock.monotonicMs(), logBytes: 0 };
+    if (logBytes >= quietBytesMax || engine.appliedIndex === this.shrinkCheckedIndex) return false;
+    this.shrinkCheckedIndex = engine.appliedIndex;
+    const excessBytes = await this.excessSnapshotBytes();
+    this.stubbornBytes = Math.min(this.stubbornBytes, excessBytes);
+    let gain = log.bytes + excessBytes - this.stubbornBytes;
+    // These segments are waiting for the snapshots to get past them.
+    for (const number of this.sparse.keys()) if (number < engine.archiveEnd.segment) gain += this.garbageBytes(number);
+    // The search index shrinks only when it is told to.
+    if (finishedBytes <= this.finishedBytesPeak / 2) gain += this.finishedBytesPeak - finishedBytes;
+    return gain >= Math.max(shrinkBytesMin, 2 * engine.snapshotBytes);
+  }
+
+  private async excessSnapshotBytes(): Promise<number> {
+    const { snapshots, replica } = this.parts;
+    const { snapshotBytes } = replica.engine;
+    return (await snapshots.list()).reduce((sum, { bytes }) => sum + Math.max(0, bytes - snapshotBytes), 0);
+  }
+}

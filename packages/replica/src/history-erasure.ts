@@ -1,0 +1,78 @@
+// Removes the past from a node's log and snapshots, which still contain jobs that were deleted long ago.
+
+import { type Clock, Verb } from "@corvo/protocol";
+import type { RaftNode } from "@corvo/raft";
+import { DiskFull, type LogStore, type SnapshotStore } from "@corvo/storage";
+import { internalCommand } from "./internal-commands.js";
+import type { Replica } from "./replica.js";
+import type { Snapshotter } from "./snapshotter.js";
+
+export interface HistoryParts {
+  replica: Replica;
+  raft: RaftNode;
+  log: LogStore;
+  snapshots: SnapshotStore;
+  snapshotter: Snapshotter;
+  clock: Clock;
+}
+
+/**
+ * Replaces both snapshots, and deletes all log entries that existed when it began. The node can start from either
+ * snapshot at every moment.
+ */
+export class HistoryErasure {
+  /** The last entry to delete. It is 0 before the first step. */
+  private index = 0;
+  private startMs = 0;
+
+  constructor(
+    private readonly parts: HistoryParts,
+    /** How long a cluster node waits between the two snapshots, so that the other nodes still find the entries here. */
+    private readonly graceMs: number,
+    /** Throws if the node is stopping. */
+    private readonly assertRunning: () => void,
+  ) {}
+
+  /** Does as much as is possible now, and resolves to true when it is done. Rejects if a snapshot did not fit. */
+  async advance(): Promise<boolean> {
+    const { replica, raft, log, snapshots, snapshotter, clock } = this.parts;
+    if (this.index === 0) {
+      await log.roll();
+      this.index = log.lastIndex;
+      this.startMs = clock.monotonicMs();
+    }
+    // A new leader can replace entries that were not committed.
+    const index = (this.index = Math.min(this.index, log.lastIndex));
+    if (replica.engine.appliedIndex < index) return false;
+    await this.snapshotThrough(index);
+    const [, older] = await snapshots.list();
+    if ((older?.index ?? 0) < index) {
+      const waitedMs = clock.monotonicMs() - this.startMs;
+      if (raft.nodes.voters.length > 1 && waitedMs < this.graceMs) return false;
+      // Two snapshots cannot have the same index, so an idle leader logs an entry. Its followers can use that too.
+      const next = (snapshotter.latest?.index ?? index) + 1;
+      if (replica.engine.appliedIndex < next && replica.serving) await replica.call(internalCommand(Verb.TICK));
+      if (replica.engine.appliedIndex >= next) await this.snapshotThrough(next);
+      else if (waitedMs < 3 * this.graceMs) return false;
+      else {
+        this.assertRunning();
+        await snapshotter.dropFallback();
+      }
+    }
+    this.assertRunning();
+    await raft.compact(index, 0);
+    return true;
+  }
+
+  private async snapshotThrough(index: number): Promise<void> {
+    const { snapshotter } = this.parts;
+    const isDone = (): boolean => (snapshotter.latest?.index ?? 0) >= index;
+    // The first call may only wait for a snapshot that was already running.
+    for (let tries = 0; tries < 2 && !isDone(); tries++) {
+      this.assertRunning();
+      await snapshotter.cut({ isQuiet: true });
+    }
+    if (!isDone()) throw new DiskFull();
+    await snapshotter.settled();
+  }
+}

@@ -1,0 +1,120 @@
+// Runs the compactor in a simulated cluster, while jobs are deleted, expire and run again, and while nodes fail.
+
+import { readFileSync } from "node:fs";
+import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { EnqueueRequestSchema, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { isRefusal, Verb } from "@corvo/protocol";
+import { coreUrl } from "@corvo/raft";
+import { internalCommand } from "@corvo/replica";
+import { beforeAll, expect, test } from "vitest";
+import { scaled } from "../../../../tools/scale.js";
+import { forEachSeed } from "../../../../tools/seeded.js";
+import { decodePlain, encodePlain } from "../wire/messages.js";
+import { Cluster } from "./cluster.js";
+import type { Machine } from "./machine.js";
+import { Nemesis } from "./nemesis.js";
+
+let core: WebAssembly.Module;
+beforeAll(async () => {
+  core = await WebAssembly.compile(readFileSync(coreUrl));
+});
+
+const eraseWithinMs = 3000;
+const yearMs = 365 * 24 * 3_600_000;
+
+/** A client that knows which of its jobs must exist, and which must be erased. */
+class Client {
+  /** The payloads by job ID. */
+  readonly kept = new Map<string, string>();
+  readonly deleted = new Map<string, string>();
+  private jobs = 0;
+
+  constructor(private readonly cluster: Cluster) {}
+
+  /** Adds a job, and does something to it and to an older job. A job with an unknown fate is not checked. */
+  async step(): Promise<void> {
+    const { rng } = this.cluster.world;
+    const payloadJson = JSON.stringify(`<job ${++this.jobs}>${"x".repeat(rng.pick([10, 300, 1500]))}`);
+    const added = await this.call(
+      Verb.ENQUEUE,
+      encodePlain(EnqueueRequestSchema, { queue: "q", payload: payloadJson }),
+    );
+    if (added === undefined) return;
+    const { jobId } = decodePlain<{ jobId: string }>(EnqueueResponseSchema, added);
+    this.kept.set(jobId, payloadJson);
+    if (!rng.oneIn(4)) await this.act(Verb.CANCEL, jobId);
+    const [id, payload] = rng.pick([...this.kept]);
+    if (rng.oneIn(2)) {
+      this.kept.delete(id);
+      if (await this.act(Verb.DELETE, id)) this.deleted.set(id, payload);
+    } else if ((await this.act(Verb.RETRY, id)) && !rng.oneIn(3)) await this.act(Verb.CANCEL, id);
+  }
+
+  private act(verb: Verb, jobId: string): Promise<Uint8Array | undefined> {
+    return this.call(verb, encodePlain(CancelJobRequestSchema, { jobId }));
+  }
+
+  private async call(verb: Verb, body: Uint8Array): Promise<Uint8Array | undefined> {
+    const process = this.cluster.leader?.process;
+    const response =
+      process && (await Promise.race([process.opened.replica.call(internalCommand(verb, body)), process.over]));
+    return response === undefined || isRefusal(response) ? undefined : response;
+  }
+}
+
+function filesWith({ name, disk }: Machine, payloads: Iterable<string>): string[] {
+  const markers = [...payloads].map((payload) => /<job \d+>/.exec(payload)![0]);
+  return disk.files().flatMap((path) => {
+    const content = Buffer.from(disk.contentOf(path));
+    return markers.filter((marker) => content.includes(marker)).map((marker) => `${name} ${path} ${marker}`);
+  });
+}
+
+async function run(seed: number): Promise<void> {
+  const founders = seed % 2 === 0 ? 1 : 3;
+  const cluster = new Cluster({ seed, core, founders, syncMsMax: 4, eraseWithinMs });
+  const { world } = cluster;
+  await cluster.form(founders);
+  const client = new Client(cluster);
+  let isOver = false;
+  const kinds =
+    founders === 1 ? (["kill", "power", "stop"] as const) : (["kill", "power", "stop", "blackout", "cut"] as const);
+  void new Nemesis(cluster).run(scaled(10, 30), kinds).then(() => (isOver = true));
+  const work = async (): Promise<void> => {
+    while (!isOver || client.deleted.size < 30)
+      await world.sleep(world.rng.pick([5, 20, 100])).then(() => client.step());
+  };
+  await world.await(work());
+  const agree = () => new Set(cluster.present.map(({ engine }) => engine?.appliedIndex)).size === 1;
+  const expectErased = async (): Promise<void> => {
+    await cluster.until(() => cluster.leader !== undefined && agree(), "all nodes have caught up");
+    await world.run(() => false, eraseWithinMs);
+    expect(cluster.machines.flatMap(({ fatal }) => fatal ?? [])).toEqual([]);
+    for (const machine of cluster.present) {
+      expect(filesWith(machine, client.deleted.values())).toEqual([]);
+      expect(filesWith(machine, client.kept.values()).length).toBeGreaterThanOrEqual(client.kept.size);
+      await world.await(machine.stop());
+      await world.await(machine.start());
+      await cluster.until(() => cluster.leader !== undefined && agree(), "the restarted node has caught up");
+      const { node } = machine.process!;
+      machine.engine!.checkInvariants();
+      for (const [id, payload] of client.kept) expect((await world.await(node.job(id)))?.payload).toBe(payload);
+      for (const id of client.deleted.keys()) expect(await world.await(node.job(id))).toBeUndefined();
+    }
+  };
+  await expectErased();
+
+  // The cancelled jobs expire, between the values of pending jobs.
+  const { node, opened } = (await cluster.serving()).process!;
+  for (const [id, payload] of client.kept) {
+    if ((await world.await(node.job(id)))?.state !== "cancelled") continue;
+    client.kept.delete(id);
+    client.deleted.set(id, payload);
+  }
+  opened.replica.purge({ retention: { completedMs: yearMs, deadMs: yearMs, cancelledMs: 0 } });
+  await world.await(opened.replica.whenIdle());
+  await expectErased();
+}
+
+test("every node erases deleted and expired jobs from its files, and keeps all other jobs", () =>
+  forEachSeed([1, 2], 1, run));

@@ -1,0 +1,94 @@
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "./clean-up.js";
+import { serve, type TestServer } from "./harness.js";
+import { complete } from "./sharded.js";
+import { smallFiles } from "./small-files.js";
+
+beforeEach(cleanUpFromHere);
+
+const minuteMs = 60_000;
+const mib = 1024 * 1024;
+
+function filesIn(dir: string): string[] {
+  const entries = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  // Closing the lock file would release this process's lock.
+  return entries.filter(({ name }) => name !== "lock").map(({ parentPath, name }) => join(parentPath, name));
+}
+
+const filesWith = ({ dir }: TestServer, text: string): string[] =>
+  filesIn(dir).flatMap((path) => (readFileSync(path).includes(text) ? relative(dir, path) : []));
+
+const diskBytes = ({ dir }: TestServer): number =>
+  filesIn(dir).reduce((sum, path) => sum + statSync(path).blocks * 512, 0);
+
+async function pass(server: TestServer, steps: number, stepMs: number): Promise<void> {
+  for (let i = 0; i < steps; i++) await server.advance(stepMs);
+}
+
+test.each(["segments", "level"])(
+  "deleted and expired jobs are gone from every file of an idle server within an hour (--raft-store %s)",
+  async (store) => {
+    const flags = { ...smallFiles, "read-view": "false", "raft-store": store };
+    const server = await serve(flags);
+    const { rest } = server;
+    expect((await rest.post("queues/expiring/retention", { completed_ms: 0 })).status).toBe(200);
+    await rest.post("queues/done/text-index", { enabled: true });
+    const kept = new Map<string, object>();
+    const doomed: string[] = [];
+    for (const padding of ["", "x".repeat(20_000)]) {
+      const [secret, wanted] = ["zqjsecretvkx", "zqjwantedvkx"].map((word) => ({ word, padding }));
+      const add = (queue: string, payload: object) =>
+        rest.add(queue, { payload, request_id: `${queue} ${padding.length} ${payload === secret}` });
+      kept.set(await add("waiting", wanted), wanted);
+      doomed.push(await add("waiting", secret));
+      for (const queue of ["cleared", "destroyed"]) await add(queue, secret);
+      await add("done", wanted);
+      kept.set(await complete(rest, "done"), wanted);
+      await add("done", secret);
+      doomed.push(await complete(rest, "done", { result: secret }));
+      await add("expiring", secret);
+      await complete(rest, "expiring", { result: secret });
+    }
+    await server.advance(minuteMs); // This starts the first snapshot.
+    await expect
+      .poll(() => filesWith(server, "zqjsecretvkx").map((path) => dirname(path)))
+      .toEqual(expect.arrayContaining(["snapshots", "snapshots/archive", expect.stringMatching(/^log/)]));
+    for (const id of doomed) expect((await rest.delete(`jobs/${id}`)).status).toBe(200);
+    expect((await rest.post("queues/cleared/clear")).status).toBe(200);
+    expect((await rest.delete("queues/destroyed")).status).toBe(200);
+
+    await pass(server, 12, 5 * minuteMs);
+    expect(filesWith(server, "secretvkx")).toEqual([]);
+    expect(readdirSync(join(server.dir, "snapshots")).filter((name) => name !== "archive")).toHaveLength(2);
+    const logIndex = async () => (await rest.get("cluster/status")).json.applied_index;
+    const index = await logIndex();
+    expect(Number(index)).toBeGreaterThan(0);
+    await pass(server, 4, 60 * minuteMs);
+    expect(await logIndex()).toBe(index);
+
+    expect(server.lines.filter((line) => /could not erase/.test(JSON.stringify(line)))).toEqual([]);
+    await server.stop();
+    const again = await serve(flags, server.dir);
+    for (const [id, payload] of kept) expect((await again.rest.job(id)).payload).toEqual(payload);
+  },
+);
+
+test("the space of a drained backlog comes back within a minute, although a few old jobs stay", async () => {
+  const server = await serve({ ...smallFiles, "read-view": "false", "retention-completed": "5s" });
+  const { rest } = server;
+  await server.advance(1000);
+  const emptyBytes = diskBytes(server);
+  const payload = "x".repeat(200_000);
+  const kept: string[] = [];
+  for (let i = 0; i < 150; i++) {
+    await rest.add("backlog", { payload });
+    if (i % 50 === 0) kept.push(await rest.add("later", { payload }));
+  }
+  for (let i = 0; i < 150; i++) await complete(rest, "backlog");
+  expect(diskBytes(server)).toBeGreaterThan(emptyBytes + 25 * mib);
+  await pass(server, 12, 5000);
+  expect(diskBytes(server)).toBeLessThan(emptyBytes + 10 * mib);
+  for (const id of kept) expect((await rest.job(id)).payload).toBe(payload);
+});
