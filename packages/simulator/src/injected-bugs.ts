@@ -39,17 +39,17 @@ export const planted: Record<string, InjectedBug> = {
   }),
   "an ack that keeps the unique key": foundBy(1, keptBy("ack")),
   "a cancelled job that keeps the unique key": foundBy(1, keptBy("cancel")),
-  "fences that are not checked": foundBy(1, (_model, command, run) =>
+  "fences that are not checked": foundBy(3, (_model, command, run) =>
     run(command.verb === "fail" ? { ...command, fence: 0 } : command),
   ),
-  "a retry that keeps the attempts": foundBy(1, ({ state }, command, run) => {
+  "a retry that keeps the attempts": foundBy(2, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const attempt = job?.attempt;
     const outcome = run(command);
     if (job && attempt !== undefined) job.attempt = attempt;
     return outcome;
   }),
-  "an approved job that jumps the queue": foundBy(1, ({ state }, command, run) => {
+  "an approved job that jumps the queue": foundBy(9, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "approve" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     const line = job && state.queue(job.queue).lines[job.priority];
@@ -121,13 +121,13 @@ export const planted: Record<string, InjectedBug> = {
     for (const job of isolated) job.suspicion &&= "isolated";
     return outcome;
   }),
-  "a dependency that is met by a death": foundBy(1, ({ state }, command, run) => {
+  "a dependency that is met by a death": foundBy(3, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "fail")
       for (const job of state.jobs.values()) if (job.dependsOn.includes(command.jobId)) job.met.add(command.jobId);
     return outcome;
   }),
-  "children that are not counted when they are deleted": foundBy(1, ({ state }, command, run) => {
+  "children that are not counted when they are deleted": foundBy(2, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "delete") for (const { outcomes } of state.families.values()) outcomes.delete(command.jobId);
     return outcome;
@@ -152,7 +152,7 @@ export const planted: Record<string, InjectedBug> = {
     if (words?.includes("waiting")) words.fill("waiting");
     return run(command);
   }),
-  "a bulk task that goes on after it was cancelled": foundBy(1, ({ state }, command, run) => {
+  "a bulk task that goes on after it was cancelled": foundBy(2, ({ state }, command, run) => {
     const task = command.verb === "bulkCancel" ? state.bulkTasks.find(({ id }) => id === command.id) : undefined;
     const ran = task?.state === "running";
     const outcome = run(command);
@@ -199,7 +199,7 @@ export const planted: Record<string, InjectedBug> = {
     if (known) known.content = { ...known.content, cron: "@every 1h" };
     return run(command);
   }),
-  "a slot that is not put off": foundBy(2, ({ state }, command, run) => {
+  "a slot that is not put off": foundBy(3, ({ state }, command, run) => {
     const { jitterMs } = state;
     if (command.verb === "tick") state.jitterMs = () => 0;
     const outcome = run(command);
