@@ -274,7 +274,11 @@ export const more: readonly CliRow[] = [
   {
     command: "purge",
     cases: [
-      { line: "purge", out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n", err: /only whole files/ },
+      {
+        line: "purge",
+        out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n",
+        err: /corvo retention set/,
+      },
       { line: "purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*pass --yes/ },
       { line: "purge --older-than 0s --dry-run", out: "would succeed; nothing was changed (dry run)\n" },
     ],
@@ -319,6 +323,15 @@ export const more: readonly CliRow[] = [
       { line: "ageing {queue} 30s", given: aLimit, out: /one priority level for every 30s/ },
       { line: "ageing {queue} none", given: aLimit, out: "Queue {queue}: no priority ageing\n" },
       { line: "demand {queue}", given: aLimit, out: "Demand: 1 (0 running, 1 could start now)\n" },
+    ],
+  },
+  {
+    command: "retention show, set, reset; text-index",
+    cases: [
+      { line: "retention show {queue}", given: aLimit, out: /^Keep dead jobs: +7d \(server default\)$/m },
+      { line: "retention set {queue} --dead 30d", given: aLimit, out: "Retention of queue {queue}: dead 30d\n" },
+      { line: "retention reset {queue}", given: aLimit, out: "Retention of queue {queue}: the server's defaults\n" },
+      { line: "text-index {queue} on", given: aLimit, out: "Queue {queue}: text index on\n" },
     ],
   },
   {

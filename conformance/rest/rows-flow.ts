@@ -145,6 +145,28 @@ export const flowRows: readonly Row[] = [
   queueSetting("weight", { group: "acme", weight: 3 }, { group: "acme", weight: 1001 }, /weight/),
   queueSetting("group-depth", { max: 5 }, { max: -1 }, /max/),
   queueSetting("ageing", { ageing_ms: 10_000 }, { ageing_ms: -1 }, /ageing_ms/),
+  queueSetting("retention", { dead_ms: 60_000 }, { dead_ms: -1 }, /dead_ms/),
+  {
+    method: "DELETE",
+    path: "/queues/{name}/retention",
+    cases: [
+      { what: "a queue", given: aQueue, at: "/queues/{queue}/retention", status: 200, answers: { status: "ok" } },
+    ],
+  },
+  {
+    method: "POST",
+    path: "/queues/{name}/text-index",
+    cases: [
+      {
+        what: "on",
+        given: aQueue,
+        at: "/queues/{queue}/text-index",
+        body: { enabled: true },
+        status: 200,
+        answers: { status: "ok" },
+      },
+    ],
+  },
   {
     method: "GET",
     path: "/queues/{name}/groups",
