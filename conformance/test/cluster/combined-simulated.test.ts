@@ -31,6 +31,7 @@ async function simulate<T>(
     founders: 3,
     syncMsMax: [0, 4, 40][seed % 3],
     damagesSnapshots: true,
+    eraseWithinMs: 4000,
   });
   await cluster.form(3);
   const testbed = new SimulatedTestbed(cluster);

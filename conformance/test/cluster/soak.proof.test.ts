@@ -225,5 +225,7 @@ test("memory and disk use reach a plateau under a steady load", async () => {
   expect(loads.flatMap(({ changes }) => changes)).toEqual([]);
   expect(Number((await rest.get("cluster/status")).json.state_bytes)).toBeLessThan(stateBytesMax);
   await settled(nodes);
+  for (const node of nodes)
+    expect((await node.rest.get("metrics")).text).toMatch(/^corvo_archive_compactions_total [1-9]/m);
   expect(rows.filter(({ means }) => means[2] > growthMax * means[1]).map(({ name }) => name)).toEqual([]);
 });

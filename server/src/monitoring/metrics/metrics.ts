@@ -392,6 +392,9 @@ export class Metrics {
       "Disk space used by the archive, which holds finished jobs and large payloads, in bytes.",
       () => sumOver(shards, ({ archive }) => archive.bytes),
     );
+    counter("corvo_archive_compactions_total", "Archive files rewritten to remove deleted and expired jobs.", () =>
+      sumOver(shards, ({ compactor }) => compactor.counters.compactions),
+    );
     gauge("corvo_sqlite_mirror_lag_updates", "Number of changes waiting to be written to the search index.", () =>
       sumOver(shards, ({ view }) => Math.ceil(view?.backlog ?? 0)),
     );
