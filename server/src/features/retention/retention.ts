@@ -11,7 +11,7 @@ export interface RetentionDeps {
 }
 
 /** Returns the part of a purge that deletes a shard's jobs that are too old or take too much space. */
-export function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purge {
+function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purge {
   const maxBytes = options.retentionBytesMax;
   // A shard may use what the others leave free, and always its equal share.
   let free = maxBytes;
