@@ -6,7 +6,7 @@ import { differenceOf, textOf } from "./texts.js";
 
 const mib = 1024 * 1024;
 const queue = "backlog";
-const memoryMiB = scaled(12, 48);
+const memoryMiB = scaled(12, 64);
 const payloadBytes = scaled(200_000, 10_000);
 const jobsPerCall = Math.floor((2 * mib) / payloadBytes);
 
