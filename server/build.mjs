@@ -41,6 +41,7 @@ async function buildServer() {
     target: "node24",
     minifySyntax: true,
     external: ["better-sqlite3"],
+    plugins: [onlyUsedExports],
     sourcemap: true,
     logLevel: "warning",
   });
@@ -58,6 +59,21 @@ const engineFromSource = {
       resolveDir: dirname(path),
       loader: "ts",
     }));
+  },
+};
+
+/**
+ * The threads of the search index need only a few constants and helpers of the engine and the protocol. This leaves out
+ * the other modules that those packages export, which would take each thread's time and memory.
+ */
+const onlyUsedExports = {
+  name: "only-used-exports",
+  setup(bundle) {
+    bundle.onResolve({ filter: /^\./ }, ({ path, importer, resolveDir }) =>
+      /[\\/](engine|protocol)[\\/]dist[\\/]index\.js$/.test(importer)
+        ? { path: join(resolveDir, path), sideEffects: false }
+        : undefined,
+    );
   },
 };
 

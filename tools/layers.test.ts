@@ -21,12 +21,12 @@ const platformFiles: Record<string, string> = {
   "packages/protocol/src/clock.ts": "implements Clock",
   "packages/view/src/view.ts": "creates the view's directory",
   "packages/view/src/thread.ts": "starts the view's threads",
+  "packages/view/src/payload-channel.ts": "connects the view's threads to the main thread",
   "packages/view/src/exit-gate.ts": "lets the exit of the process wait for the view's threads",
   "packages/view/src/files.ts": "lists and deletes the files of SQLite",
   "packages/view/src/worker.ts": "runs in the view's thread",
   "packages/view/src/idle-indexer.ts": "runs in the view's thread",
   "packages/view/src/readers.ts": "lets other work run between two answers of the view's threads",
-  "packages/view/src/digest.ts": "hashes the view for comparison",
   "packages/view/src/tags.ts": "SHA-256 of long tags",
 };
 

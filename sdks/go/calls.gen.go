@@ -1106,7 +1106,8 @@ type FulltextOptions struct {
 // Fulltext returns the jobs whose payload or tags contain all the words that you search for, newest first. If
 // there are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
 // compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `Limit`
-// has not been reached.
+// has not been reached. Words match in either case and without accents. The search reads the payloads of queues
+// that have no text index (see `SetTextIndex`).
 //
 // text: The text to search for. The maximum length is 1,000 characters.
 //
@@ -2938,7 +2939,8 @@ type FoundJob struct {
 	// State is the job's current state.
 	State JobState
 
-	// Payload is the job's payload, exactly as the producer sent it.
+	// Payload is the job's payload, exactly as the producer sent it. It is `null` if the payload is damaged on
+	// disk.
 	Payload json.RawMessage
 
 	// Priority is the job's priority.

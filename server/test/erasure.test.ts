@@ -30,7 +30,7 @@ async function pass(server: TestServer, steps: number, stepMs: number): Promise<
 test.each(["segments", "level"])(
   "deleted and expired jobs are gone from every file of an idle server within an hour (--raft-store %s)",
   async (store) => {
-    const flags = { ...smallFiles, "read-view": "false", "raft-store": store };
+    const flags = { ...smallFiles, "read-view": "true", "raft-store": store };
     const server = await serve(flags);
     const { rest } = server;
     expect((await rest.post("queues/expiring/retention", { completed_ms: 0 })).status).toBe(200);

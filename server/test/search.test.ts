@@ -160,11 +160,19 @@ describe("POST /jobs/search", () => {
     },
   );
 
-  it("takes Corvo's cursors, and starts anew with what is none", async () => {
+  it("takes a cursor with an offset, and rejects one that is not from this search", async () => {
     const all = (await search({})).jobs.map((job: { id: string }) => job.id);
     const second = await search({ cursor: Buffer.from('{"offset":2}').toString("base64") });
     expect(second.jobs.map((job: { id: string }) => job.id)).toEqual(all.slice(2));
-    expect((await search({ cursor: "???" })).jobs.length).toBe(5);
+    const { cursor: newestFirst } = await search({ limit: 1 });
+    for (const [cursor, error] of [
+      ["???", "The cursor is not valid."],
+      [Buffer.from("null").toString("base64"), "The cursor is not valid."],
+      [newestFirst, "The cursor belongs to a search with another sort field or order."],
+    ]) {
+      const { status, json } = await rest.post("jobs/search", { cursor, order: "asc" });
+      expect([status, json.field, json.error]).toEqual([400, "cursor", expect.stringContaining(error)]);
+    }
   });
 
   it("refuses a condition that is none", async () => {
@@ -300,7 +308,7 @@ describe("the view itself", () => {
     expect(after.total).toBe(before.total);
   });
 
-  it("is taken up after a clean stop and made anew after another", async () => {
+  it("is used again after a restart", async () => {
     const one = await serve({}, undefined);
     const id = await one.rest.add("again", {});
     await one.stop();
@@ -308,20 +316,6 @@ describe("the view itself", () => {
     expect(two.lines.filter((line) => line.includes("search index"))).toEqual([]);
     expect((await two.rest.post("jobs/search", {})).json.jobs[0].id).toBe(id);
     await two.stop();
-  });
-
-  it("finds new jobs by their text at once, and by their words when a busy moment is over", async () => {
-    const busy = await serve();
-    const many = (from: number) => ({
-      jobs: Array.from({ length: 500 }, (_, i) => ({ queue: "busy", payload: { text: `hay needle-${from + i}` } })),
-    });
-    await Promise.all([0, 500, 1000, 1500].map((from) => busy.rest.post("enqueue/batch", many(from))));
-    const found = async (q: string): Promise<number> =>
-      (await busy.rest.get(`search/fulltext?q=${encodeURIComponent(q)}&limit=5`)).json.results.length;
-    expect(await found("hay needle-1999")).toBe(1);
-    // Words are indexed in the background of the index's thread, which has no injected clock.
-    await expect.poll(() => found("1999 needle hay")).toBe(1);
-    await busy.stop();
   });
 
   it("can be left out", async () => {

@@ -7,10 +7,10 @@ it("the read view can be rebuilt after an error while it indexed words", async (
   const first = await serve();
   await first.stop();
   new Database(join(first.dir, "view", "view-1.sqlite"), { fileMustExist: true })
-    .exec(`CREATE TRIGGER second_step BEFORE UPDATE ON facts WHEN new.name = 'words' AND new.value > 100
-      BEGIN SELECT RAISE(FAIL, 'disk is full'); END`)
+    .exec("CREATE TRIGGER failing BEFORE DELETE ON unindexed BEGIN SELECT RAISE(FAIL, 'disk is full'); END")
     .close();
   const { rest, lines, idle } = await serve({}, first.dir);
+  await rest.post("queues/words/text-index", { enabled: true });
   await rest.post("enqueue/batch", { jobs: Array(300).fill({ queue: "words", payload: "needle" }) });
   // Words are indexed in the background, and the first write after the error reports it.
   await expect

@@ -28,7 +28,7 @@ type ResponseBody = Record<string, unknown> & {
 };
 
 /**
- * A million pending jobs in five queues with tags and words, and some finished ones: searches, counts and bulk changes.
+ * A million pending jobs in five queues with tags and a text index, and some finished ones: searches, counts and bulk changes.
  */
 export function millionGroup(bed: TestBed): Group<Million> {
   const ms = { unit: "ms", more: false };
@@ -104,9 +104,11 @@ async function prepare(bed: TestBed, server: ServerProcess, print: (line: string
   print(`  ${jobs} jobs are in after ${seconds()} s`);
   await indexIdle(server);
   print(`  the view has seen them after ${seconds()} s`);
+  const probe = new Probe(server.url);
+  for (const queue of [...Array.from({ length: queues }, (_, q) => `bench.m${q}`), "bench.done"])
+    await probe.ask({ verb: "POST", path: `/api/v1/queues/${queue}/text-index`, body: { enabled: true } });
   await cpuIdle(server);
   print(`  and their words after ${seconds()} s`);
-  const probe = new Probe(server.url);
   const ids: string[] = [];
   for (let q = 0; q < queues; q++) {
     const edges = [];

@@ -66,6 +66,7 @@ export function counts<K extends string>(from: Record<K | "total", number>, name
 export function showQueue(queue: QueueRecord): string {
   const parts: string[] = [];
   if (queue.paused) parts.push("paused");
+  if (queue.textIndex) parts.push("text-index");
   if (queue.maxConcurrency > 0) parts.push(`max=${queue.maxConcurrency}`);
   if (queue.maxGroupDepth > 0) parts.push(`group-depth=${queue.maxGroupDepth}`);
   if (queue.ageingMs > 0) parts.push(`ageing=${queue.ageingMs}ms`);

@@ -4,6 +4,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { JobState } from "@corvo/engine";
 import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { type PayloadLocation, type PayloadReader, payloadColumns, textOf } from "./payloads.js";
 import { priorityName } from "./priorities.js";
 import type { Db } from "./schema.js";
 
@@ -27,14 +28,22 @@ interface Row {
 /**
  * Compares an error group's latest jobs with the queue's completed jobs. Returns an encoded CompareErrorGroupResponse.
  */
-export function compareGroup(db: Db, group: string, queue: string, index: number): Uint8Array {
-  // One row at a time, so that `in_time` also limits the work on them.
-  const rows = (where: string, ...values: string[]): Iterable<Row> =>
-    db
-      .prepare(
-        `SELECT j.priority, j.tags, j.payload FROM jobs j ${where} AND in_time() ORDER BY j.seq DESC LIMIT ${jobsMax}`,
-      )
-      .iterate(...values) as Iterable<Row>;
+export function compareGroup(
+  { db, payloads, checkTime }: { db: Db; payloads: PayloadReader; checkTime: () => void },
+  group: string,
+  queue: string,
+  index: number,
+): Uint8Array {
+  // The jobs are only a sample, so one whose payload cannot be read is left out.
+  function* rows(where: string, ...values: string[]): Generator<Row> {
+    const sql = `SELECT ${payloadColumns}, j.priority, j.tags FROM jobs j ${where} AND in_time() ORDER BY j.seq DESC LIMIT ?`;
+    const jobs = db.prepare(sql).all(...values, jobsMax) as (PayloadLocation & Omit<Row, "payload">)[];
+    for (const [job, read] of payloads.each(jobs, jobsMax)) {
+      checkTime();
+      const payload = read();
+      if (typeof payload !== "string") yield { ...job, payload: textOf(payload) };
+    }
+  }
   // The ID of a group does not prove its queue: a worker can choose an error that gives any ID.
   const ofQueue = "j.queue = (SELECT serial FROM queues WHERE name = ?)";
   const failed = sharesOf(rows(`INDEXED BY jobs_cause WHERE j.cause = ? AND ${ofQueue}`, group, queue));

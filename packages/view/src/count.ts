@@ -4,6 +4,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { CountJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { JobFilter, Plan } from "./filter.js";
+import type { Condition } from "./jq.js";
 import { priorityName } from "./priorities.js";
 
 /** A field to count by. */
@@ -76,12 +77,17 @@ export class Counts {
   }
 
   /** The SQL columns that `add` expects, with their bound values. */
-  get columns(): { sql: string; values: string[] } {
+  get columns(): Condition {
     const columns = this.query.by.map(({ name }) => columnsOf(name));
     return {
       sql: ["1", ...columns.map(({ sql }) => sql)].join(", "),
       values: columns.flatMap(({ values }) => values),
     };
+  }
+
+  /** Whether `columns` needs the payload. */
+  get readsPayloads(): boolean {
+    return this.query.by.some(({ name }) => name.startsWith("payload."));
   }
 
   /** Takes the counts from the queues' stored totals if those are enough, and reports whether they were. */

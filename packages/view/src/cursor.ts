@@ -2,11 +2,14 @@
 
 /** Where a page starts. */
 export interface Cursor {
-  key: number;
-  seq: number;
+  /** The last row of the previous page, with its value of the sort field. */
+  after?: { key: number; seq: number };
   /** The number of rows to skip, in a cursor from Corvo 0.3. */
-  offset: number | undefined;
+  offset: number;
 }
+
+/** Thrown for a cursor that no search with this order has returned. */
+export class BadCursor extends Error {}
 
 /** The SQL for each sort field. Sorting by creation time uses the sequence, and is the default. */
 const sorts = new Map([
@@ -21,12 +24,6 @@ export function orderOf(query: { sort: string; order: string }): { sort: string;
   return { sort: sorts.get(query.sort) ?? "j.seq", order: query.order === "asc" ? "ASC" : "DESC" };
 }
 
-/** Returns the cursor for the page after this job. `key` is the job's value of the sort field. */
-export function cursorAfter(query: { sort: string; order: string }, seq: number, key: number): string {
-  const { sort, order } = orderOf(query);
-  return writeCursor(sort, order, sort === "j.seq" ? seq : key, seq);
-}
-
 export function writeCursor(sort: string, order: string, key: number, seq: number): string {
   return Buffer.from(JSON.stringify({ s: sort, o: order, k: key, q: seq })).toString("base64");
 }
@@ -34,23 +31,27 @@ export function writeCursor(sort: string, order: string, key: number, seq: numbe
 /** No valid cursor is this long. */
 const cursorCharsMax = 1024;
 
-/** Decodes a cursor. Returns undefined, which means the first page, for an empty or invalid one. */
-export function readCursor(text: string, sort: string, order: string): Cursor | undefined {
-  if (text === "") return undefined;
+/** Decodes a search's cursor. An empty one means the first page. Throws BadCursor. */
+export function readCursor(query: { cursor: string; sort: string; order: string }): Cursor {
+  if (query.cursor === "") return { offset: 0 };
+  const { offset, s, o, k, q } = fieldsOf(query.cursor);
+  if (typeof offset === "number" && Number.isInteger(offset) && offset >= 0 && offset <= 1_000_000) return { offset };
+  if (typeof k !== "number" || typeof q !== "number")
+    throw new BadCursor(
+      "The cursor is not valid. Pass the cursor of the previous response unchanged, or omit it to get the first page.",
+    );
+  const { sort, order } = orderOf(query);
+  if (s !== sort || o !== order)
+    throw new BadCursor(
+      "The cursor belongs to a search with another sort field or order. Use the same ones for every page, or omit the cursor to get the first page.",
+    );
+  return { after: { key: k, seq: q }, offset: 0 };
+}
+
+function fieldsOf(cursor: string): Record<string, unknown> {
   try {
-    const read = JSON.parse(Buffer.from(text.slice(0, cursorCharsMax), "base64").toString()) as Record<string, unknown>;
-    if (
-      typeof read.offset === "number" &&
-      Number.isInteger(read.offset) &&
-      read.offset >= 0 &&
-      read.offset <= 1_000_000
-    ) {
-      return { key: 0, seq: 0, offset: read.offset };
-    }
-    if (read.s !== sort || read.o !== order || typeof read.k !== "number" || typeof read.q !== "number")
-      return undefined;
-    return { key: read.k, seq: read.q, offset: undefined };
+    return JSON.parse(Buffer.from(cursor.slice(0, cursorCharsMax), "base64").toString()) ?? {};
   } catch {
-    return undefined;
+    return {};
   }
 }

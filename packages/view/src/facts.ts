@@ -1,5 +1,6 @@
 // Extracts the searchable values from a job's encoded request and document.
 
+import { isReference } from "@corvo/engine";
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { errorCause, errorWords, isServerChainId, limits, namespaceIn } from "@corvo/protocol";
@@ -11,7 +12,6 @@ const request = new EnqueueRequestReader();
 const agentConfig = new AgentConfigReader();
 const document = new JobDocumentReader();
 const failure = new JobFailureReader();
-const emptyObject = Buffer.from("{}");
 /** The most searchable error text per job. */
 const errorCharsMax = 64 * 1024;
 
@@ -19,7 +19,8 @@ const errorCharsMax = 64 * 1024;
 const asked = {
   priority: 2,
   maxRetries: limits.attemptsDefault as number,
-  payload: emptyObject as Buffer,
+  /** The reference to the payload, if that is a value. */
+  reference: null as Buffer | null,
   tags: null as string | null,
   uniqueKey: null as string | null,
   parent: null as string | null,
@@ -36,8 +37,9 @@ export function factsOfRequest(bytes: Buffer, start: number, end: number): typeo
   const r = request.read(bytes, start, end);
   asked.priority = priorityNumber(bytes.toString("latin1", r.priorityStart, r.priorityEnd));
   asked.maxRetries = r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault;
-  asked.payload =
-    r.payloadJsonEnd > r.payloadJsonStart ? bytes.subarray(r.payloadJsonStart, r.payloadJsonEnd) : emptyObject;
+  const { payloadJsonStart, payloadJsonEnd } = r;
+  const isValue = isReference(bytes, payloadJsonStart, payloadJsonEnd);
+  asked.reference = isValue ? bytes.subarray(payloadJsonStart, payloadJsonEnd) : null;
   asked.tags = textOrNull(bytes, r.tagsJsonStart, r.tagsJsonEnd);
   asked.uniqueKey = textOrNull(bytes, r.uniqueKeyStart, r.uniqueKeyEnd);
   asked.parent = textOrNull(bytes, r.parentIdStart, r.parentIdEnd);

@@ -8,6 +8,7 @@ import { jsonContains, textContains } from "./json-text.js";
 import { priorityNumber } from "./priorities.js";
 import { indexedStateCondition, indexedStates } from "./schema.js";
 import { flowPair, pairCondition, rarePair, tagCondition, tagPair } from "./tags.js";
+import { termsOfPart } from "./words.js";
 
 /**
  * Conditions that all matching jobs meet. Undefined and empty values are ignored. Times are Unix milliseconds and
@@ -55,8 +56,16 @@ export interface Source {
    * The column with `seq` in the order of the index. SQLite does not know that both columns are equal, and would sort
    * all rows.
    */
-  seq: "j.seq" | "t.seq";
+  seq: "j.seq" | "t.seq" | "w.rowid";
   condition: Condition;
+}
+
+/** What a job's payload must meet. The search index has no payloads, so a scan reads each one and then tests it. */
+export interface PayloadTest {
+  /** Conditions on a job's columns and on `j.payload`. If there are none, no payload needs to be read. */
+  conditions: Condition[];
+  /** Terms of the text index that every matching job has, the most selective first. */
+  terms: string[];
 }
 
 /** How a filter is executed. */
@@ -65,6 +74,7 @@ export interface Plan {
   sources: Source[];
   /** Conditions that are checked for each row. */
   rest: Condition[];
+  test: PayloadTest;
   /** The number of results, if `sources` alone determine them. */
   known: number | undefined;
   /** The queues and states of the results, if `sources` alone determine them. */
@@ -75,6 +85,7 @@ export interface Plan {
 export interface QueueFacts {
   serial: number;
   name: string;
+  hasTextIndex: boolean;
   /** The number of jobs in each state. */
   counts: readonly number[];
 }
@@ -94,19 +105,21 @@ const allStates = [1, 2, 3, 4, 5, 6, 7, 8];
 const sourcesMax = 64;
 /** If queue and state match more rows than this, the rows of a tag or a flow are read through the index of tags. */
 const tagIndexRowsMin = 2_000;
+/** SQLite checks no time limit while it intersects the jobs of the terms, so it gets at most this many. */
+const termsMax = 12;
 
 /** Chooses how to execute a filter, from the content of the view. Throws BadCondition. */
 export function planFilter(
   filter: JobFilter,
   queues: readonly QueueFacts[],
   seqRange: (createdAfter: number, createdBefore: number) => { low: number; high: number; exact: boolean },
+  test = payloadTest(filter),
 ): Plan {
-  const nothing: Plan = { sources: [], rest: [], known: 0 };
+  const nothing: Plan = { sources: [], rest: [], test, known: 0 };
   const states = filter.states?.length
     ? [...new Set(filter.states.map((name) => stateNumbers.get(name)))].filter((n) => n !== undefined)
     : allStates;
   const chosen = chosenQueues(filter, queues);
-  // This comes before any return, so that an invalid condition is an error even if no job can match.
   const rest = conditions(filter);
   if (states.length === 0 || chosen?.length === 0) return nothing;
   if (filter.createdAfter !== undefined || filter.createdBefore !== undefined || filter.idPrefix) {
@@ -124,15 +137,50 @@ export function planFilter(
   const count = all.reduce((sum, q) => sum + states.reduce((part, state) => part + q.counts[state], 0), 0);
   if (count === 0) return nothing;
   const rare = rareSource(filter, count);
-  if (rare !== undefined) return { sources: [rare], rest: [...inScope, ...rest], known: undefined };
-  const simple = rest.length === 0;
-  const known = simple ? count : undefined;
-  const facts = simple ? { queues: all, states } : undefined;
+  if (rare !== undefined) return { sources: [rare], rest: [...inScope, ...rest], test, known: undefined };
+  if (test.terms.length > 0 && all.some((queue) => queue.hasTextIndex))
+    return { sources: textSources(all, states, test.terms), rest: [...inScope, ...rest], test, known: undefined };
+  const simple = rest.length === 0 && test.conditions.length === 0;
+  const facts = { test, known: simple ? count : undefined, scope: simple ? { queues: all, states } : undefined };
   const byState = isEveryQueue ? stateSources(states) : undefined;
-  if (byState !== undefined) return { sources: byState, rest: [...inQueues, ...rest], known, scope: facts };
+  if (byState !== undefined) return { sources: byState, rest: [...inQueues, ...rest], ...facts };
   const byQueue = queueSources(all, states);
-  if (byQueue !== undefined) return { sources: byQueue, rest, known, scope: facts };
-  return { sources: [everyJob], rest: [...inScope, ...rest], known, scope: facts };
+  if (byQueue !== undefined) return { sources: byQueue, rest, ...facts };
+  return { sources: [everyJob], rest: [...inScope, ...rest], ...facts };
+}
+
+function payloadTest({ payloadContains, payloadJq }: JobFilter): PayloadTest {
+  return {
+    conditions: [
+      ...(payloadContains ? [jsonContains("j.payload", payloadContains)] : []),
+      ...(payloadJq ? [jqCondition(payloadJq)] : []),
+    ],
+    terms: termsOfPart(payloadContains ?? ""),
+  };
+}
+
+/**
+ * Returns the sources for the jobs that may have all of these terms: those that the text index finds, those that it has
+ * not indexed yet, and all jobs of the queues without a text index.
+ */
+function textSources(queues: readonly QueueFacts[], states: readonly number[], terms: readonly string[]): Source[] {
+  const among = (hasTextIndex: boolean) => queues.filter((queue) => queue.hasTextIndex === hasTextIndex);
+  const timed = (some: readonly QueueFacts[]): string => `in_time() AND ${queueCondition(some, true).sql}`;
+  const query = terms.slice(0, termsMax).map((term) => `"${term}"`);
+  const isIndexed = "NOT EXISTS (SELECT 1 FROM unindexed u WHERE u.seq = j.seq)";
+  return [
+    {
+      from: "words w CROSS JOIN jobs j ON j.seq = w.rowid",
+      seq: "w.rowid",
+      condition: { sql: `w.words MATCH ? AND ${timed(among(true))} AND ${isIndexed}`, values: [query.join(" AND ")] },
+    },
+    {
+      from: "unindexed t CROSS JOIN jobs j ON j.seq = t.seq",
+      seq: "t.seq",
+      condition: { sql: timed(among(true)), values: [] },
+    },
+    ...(queueSources(among(false), states) ?? [{ ...everyJob, condition: { sql: timed(among(false)), values: [] } }]),
+  ];
 }
 
 /** Returns those of the view's queues that the filter allows, or undefined if it does not restrict them. */
@@ -249,8 +297,6 @@ function conditions(f: JobFilter): Condition[] {
   if (f.hasErrors) add("j.errors IS NOT NULL");
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));
   if (f.idPrefix) add(`substr(${idSql}, 1, ?) = ?`, f.idPrefix.length, f.idPrefix);
-  if (f.payloadContains) found.push(jsonContains("j.payload", f.payloadContains));
-  if (f.payloadJq) found.push(jqCondition(f.payloadJq));
   return found;
 }
 

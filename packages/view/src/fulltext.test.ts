@@ -1,13 +1,14 @@
-import Database from "better-sqlite3";
+import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
+import { DeleteJobRequestSchema, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { forEachSeed } from "../../../tools/seeded.js";
-import { findText, type Row } from "./fulltext.js";
-import { addTextFunctions, unescaped } from "./json-text.js";
-import { type Db, fact, makeIndexes, makeTables, setFact } from "./schema.js";
-import { TokenBlocks } from "./token-blocks.js";
-import { lowered } from "./token-set.js";
+import { Dice } from "../../engine/test/dice.js";
+import { Bench } from "../../engine/test/kit.js";
+import { TestView } from "../test/kit.js";
+import { DamagedPayload } from "./payloads.js";
 
-/** Letters with and without case folding, separators, and characters that UTF-16 splits. */
+/** Letters with and without case or accents, separators, escapes, and characters that UTF-16 splits. */
 const letters = [
   "a",
   "b",
@@ -17,172 +18,121 @@ const letters = [
   "İ",
   "Σ",
   "ς",
+  "𐐀",
   "😀",
   "-",
   " ",
-  '"',
+  '\\"',
   "\\u0062",
   "\\n",
   "\\\\",
-  "\\ud83d\\ude00",
+  "ab",
+  "ba",
 ];
 
-/** Numbers from a seed. */
-function dice(seed: number): (below: number) => number {
-  let state = seed;
-  return (below) => {
-    state = (Math.imul(state ^ (state >>> 15), 0x2c1b3c6d) + 0x9e3779b9) | 0;
-    return ((state ^ (state >>> 13)) >>> 0) % below;
-  };
-}
+const newView = (): TestView => new TestView(new Bench({ viewFeed: true }));
+const ids = (jobs: readonly { id: string }[]): string[] => jobs.map(({ id }) => id);
 
-function made(): Db {
-  const db = new Database(":memory:");
-  makeTables(db);
-  makeIndexes(db);
-  setFact(db, "words", 0);
-  db.function("in_time", () => 1);
-  addTextFunctions(db);
-  return db;
-}
-
-function insert(db: Db, seq: number, payload: string, tags: string | null): void {
-  const columns = "seq, queue, state, priority, attempt, max_retries, created, payload, tags";
-  db.prepare(`INSERT INTO jobs(${columns}) VALUES(?, 1, 1, 2, 0, 3, ?, ?, ?)`).run(seq, seq, payload, tags);
-}
-
-function enterWords(db: Db, row: Row): void {
-  db.prepare("INSERT INTO words(rowid, payload, tags) VALUES(?, ?, ?)").run(
-    row.seq,
-    unescaped(row.payload),
-    unescaped(row.tags ?? ""),
-  );
-}
-
-test("finds what a look at every job finds, whatever comes, goes, comes late and is made anew", async () => {
-  await forEachSeed([1, 2], 0.25, (seed) => {
-    const roll = dice(seed);
-    const text = (max: number): string =>
-      Array.from({ length: 1 + roll(max) }, () => letters[roll(letters.length)]).join("");
-    const db = made();
-    let pieces = new TokenBlocks(db, 0, 8);
-    let last = 0;
-    let indexed = 0;
-    let blocks = 0;
-    const all = (): Row[] => db.prepare("SELECT * FROM jobs ORDER BY seq DESC").all() as Row[];
-    const enter = (row: Row): void => {
-      enterWords(db, row);
-      if (row.seq > indexed) pieces.add(row);
-      else pieces.addLate(row);
-    };
-    const steps: (() => void)[] = [
-      () => insert(db, (last += 1 + roll(2)), text(12), roll(2) === 0 ? null : text(5)),
-      () => {
-        const next = all().reverse();
-        for (const row of next) if (row.seq > indexed && row.seq <= indexed + 8) enter(row);
-        indexed = Math.max(indexed, Math.min(last, indexed + 8));
-        setFact(db, "words", indexed);
-      },
-      () => {
-        const late = 1 + roll(last + 1);
-        if (late > indexed || db.prepare("SELECT 1 FROM jobs WHERE seq = ?").get(late) !== undefined) return;
-        insert(db, late, text(12), null);
-        enter(all().find(({ seq }) => seq === late)!);
-      },
-      () => {
-        const rows = all();
-        const from = roll(rows.length + 1);
-        for (const { seq } of rows.slice(from, from + roll(4) * roll(4))) {
-          db.prepare("DELETE FROM jobs WHERE seq = ?").run(seq);
-          if (seq > indexed) continue;
-          db.prepare("DELETE FROM words WHERE rowid = ?").run(seq);
-          pieces.remove(seq);
-        }
-        pieces.save();
-      },
-      () => void pieces.tidy(),
-      () => {
-        if (roll(10) === 0) pieces = new TokenBlocks(db, fact(db, "words"), 8);
-      },
-    ];
-    for (let step = 0; step < 600; step++) {
-      steps[Math.max(0, roll(steps.length + 4) - 4)]();
-      if (step % 5 !== 0) continue;
-      blocks = Math.max(blocks, db.prepare("SELECT count(*) FROM blocks").pluck().get() as number);
-      const q = roll(3) === 0 ? unescaped(text(3)) : unescaped(all()[0]?.payload ?? "a").slice(roll(4), 4 + roll(6));
-      if (q === "" || /[\ud800-\udbff]$|^[\udc00-\udfff]/.test(q)) continue;
-      const limit = 1 + roll(6);
-      const query = { q, limit, scope: undefined, named: [], ofNamed: () => [], checkTime: () => {} };
-      const rows = all();
-      const having = (part: string): number[] => {
-        const has = (one: string | null): boolean => one !== null && lowered(unescaped(one)).includes(lowered(part));
-        return rows.filter((row) => has(row.payload) || has(row.tags)).map(({ seq }) => seq);
-      };
-      const byText = having(q);
-      const words = q.match(/[\p{L}\p{N}\p{Co}]+/gu)?.map((word) => `"${word}"`);
-      const matched = words
-        ? (db.prepare("SELECT rowid FROM words WHERE words MATCH ?").pluck().all(words.join(" AND ")) as number[])
-        : [];
-      const terms = q.split(/\s+/).filter((term) => /[^\p{L}\p{N}\p{Co}]/u.test(term));
-      const byWord = terms.reduce((seqs, term) => seqs.filter((seq) => having(term).includes(seq)), matched);
-      const newer = byText.filter((seq) => seq > indexed);
-      const expected = words && newer.length + byWord.length > 0 ? [...newer, ...byWord.sort((a, b) => b - a)] : byText;
-      expect(
-        findText(db, query).map(({ seq }) => seq),
-        JSON.stringify(q),
-      ).toEqual(expected.slice(0, limit));
+test("searches return the same jobs with a text index, without one, and while it is being built", async () => {
+  await forEachSeed([1], 0.25, (seed) => {
+    const dice = new Dice(seed);
+    const text = (max: number): string => Array.from({ length: 1 + dice.below(max) }, () => dice.one(letters)).join("");
+    const [plain, indexed] = [newView(), newView()];
+    const jobs: { id: string; text: string }[] = [];
+    let matches = 0;
+    for (let step = 0; step < 300; step++) {
+      const [queue, payload, tagsJson] = [
+        dice.one(["x", "y"]),
+        `"${text(14)}"`,
+        dice.chance(30) ? `{"t":"${text(5)}"}` : "",
+      ];
+      const [id] = [plain, indexed].map((view) => view.enqueue(queue, payload, { tagsJson }));
+      jobs.unshift({ id, text: `"${JSON.parse(payload)}"` });
+      if (dice.chance(20)) {
+        const [{ id: jobId }] = jobs.splice(dice.below(jobs.length), 1);
+        for (const view of [plain, indexed]) view.send(Verb.DELETE, DeleteJobRequestSchema, { jobId });
+      }
+      if (dice.chance(10)) indexed.setTextIndex(dice.one(["x", "y"]), dice.chance(75));
+      for (const view of [plain, indexed]) view.follow();
+      if (dice.chance(50)) indexed.store.text.step(indexed.payloads, 1 + dice.below(30));
+      const from = dice.below(6);
+      const q = [...(jobs[dice.below(jobs.length)]?.text ?? "a")].slice(from, from + 1 + dice.below(8)).join("") || "a";
+      const lower = (one: string): string => one.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+      const expected = ids(jobs.filter((job) => lower(job.text).includes(lower(q))));
+      for (const view of [plain, indexed])
+        expect(ids(view.page({ filter: { payloadContains: q } }).jobs), JSON.stringify(q)).toEqual(expected);
+      const limit = 1 + dice.below(20);
+      expect(ids(indexed.fulltext(q, limit)), JSON.stringify(q)).toEqual(ids(plain.fulltext(q, limit)));
+      matches += expected.length;
     }
-    expect(blocks).toBeGreaterThan(2);
+    expect(matches).toBeGreaterThan(300);
   });
 });
 
-test("a text that is nowhere is answered without a look at a job, and a job's piece with a look at its block", () => {
-  const db = made();
-  let looked = 0;
-  db.function("in_time", () => {
-    looked++;
-    return 1;
-  });
-  const pieces = new TokenBlocks(db, 0, 8);
-  for (let seq = 1; seq <= 160; seq++) {
-    insert(db, seq, `{"order":${1000 + seq},"to":"ada@example.com"}`, null);
-    const row = { seq, payload: `{"order":${1000 + seq},"to":"ada@example.com"}`, tags: null };
-    enterWords(db, row as Row);
-    pieces.add(row);
-  }
-  setFact(db, "words", 160);
-  const find = (q: string): number[] => {
-    looked = 0;
-    return findText(db, { q, limit: 50, scope: undefined, named: [], ofNamed: () => [], checkTime: () => {} }).map(
-      ({ seq }) => seq,
-    );
-  };
-  for (const nowhere of ["absent", 'rder":99', "ada@example.org", "0b7e-11ee", "da@ex.com"]) {
-    expect(find(nowhere)).toEqual([]);
-    expect(looked).toBe(0);
-  }
-  expect(find('rder":1042')).toEqual([42]);
-  expect(looked).toBe(8);
+test.each([false, true])("words come before parts of words and queue names (text index: %s)", (hasIndex) => {
+  const view = newView();
+  view.setTextIndex("mail", hasIndex);
+  const payloads = ['"Café order_1"', '"cafeteria order-1"', '{"to":"ADA"}'];
+  const [cafe, cafeteria, ada] = payloads.map((payload) => view.enqueue("mail", payload, { tagsJson: '{"a":"vip"}' }));
+  view.follow();
+  view.indexText();
+  expect(ids(view.fulltext("CAFE"))).toEqual([cafe]);
+  expect(ids(view.fulltext("afete"))).toEqual([cafeteria]);
+  expect(ids(view.fulltext("1 order"))).toEqual([cafeteria, cafe]);
+  expect(ids(view.fulltext("order_1"))).toEqual([cafe]);
+  expect(ids(view.fulltext("vip ada"))).toEqual([ada]);
+  expect(ids(view.fulltext("ail"))).toEqual([ada, cafeteria, cafe]);
+  expect(view.fulltext("ada cafe")).toEqual([]);
 });
 
-test("blocks that lost most of their jobs are made anew as one, and those that lost all are no more", () => {
-  const db = made();
-  const pieces = new TokenBlocks(db, 0, 8);
-  const count = (): unknown => db.prepare("SELECT count(*) FROM blocks").pluck().get();
-  for (let seq = 1; seq <= 80; seq++) {
-    insert(db, seq, `only${seq}`, null);
-    pieces.add({ seq, payload: `only${seq}`, tags: null });
-  }
-  expect(count()).toBe(10);
-  for (let seq = 1; seq <= 80; seq++) {
-    if (seq > 40 && seq % 8 === 0) continue;
-    db.prepare("DELETE FROM jobs WHERE seq = ?").run(seq);
-    pieces.remove(seq);
-  }
-  pieces.save();
-  while (pieces.tidy());
-  expect(count()).toBe(1);
-  expect(String(db.prepare("SELECT text FROM pieces").pluck().get())).toBe(
-    "\nonly48\nonly56\nonly64\nonly72\nonly80\n",
+test("a text index spares a search the payloads that cannot match, and is removed when it is turned off", () => {
+  const view = newView();
+  const orders = Array.from({ length: 100 }, (_, i) =>
+    view.enqueue("q", `{"order":${1000 + i},"to":"ada@example.com"}`),
   );
+  const readsOf = (search: () => unknown): number => {
+    view.follow();
+    view.indexText();
+    view.reads.length = 0;
+    search();
+    return view.reads.length;
+  };
+  const byPart = () =>
+    expect(ids(view.page({ filter: { payloadContains: 'rder":1042,' } }).jobs)).toEqual([orders[42]]);
+  const byWord = () => expect(ids(view.fulltext("1042"))).toEqual([orders[42]]);
+  const absent = () => expect(view.fulltext("xample.org")).toEqual([]);
+  expect([byPart, byWord, absent].map(readsOf)).toEqual([100, 100, 200]);
+  for (const name of ["q", "other"]) view.setTextIndex(name, true);
+  expect([byPart, byWord, absent].map(readsOf)).toEqual([1, 1, 0]);
+  view.setTextIndex("q", false);
+  expect([byPart, byWord, absent].map(readsOf)).toEqual([100, 100, 200]);
+  expect(view.store.db.prepare("SELECT count(*) FROM words").pluck().get()).toBe(0);
+});
+
+test("a job whose payload was replaced or revised is found by its new words only", () => {
+  const view = newView();
+  view.setTextIndex("q", true);
+  const flow = { sequence: { key: "k", mode: SequenceMode.REPLACE } };
+  view.enqueue("q", '"old"', { flow });
+  const jobId = view.enqueue("q", '"old"');
+  view.follow();
+  view.indexText();
+  view.enqueue("q", '"fresh"', { flow });
+  view.send(Verb.HOLD, RejectJobRequestSchema, { jobId });
+  view.send(Verb.REJECT, RejectJobRequestSchema, { jobId, revise: true, payloadJson: '"fresh"' });
+  view.follow();
+  expect(view.fulltext("fresh")).toHaveLength(2);
+  view.indexText();
+  const withWord = view.store.db.prepare("SELECT count(*) FROM words WHERE words MATCH ?").pluck();
+  expect([withWord.get("old"), withWord.get("fresh")]).toEqual([0, 2]);
+});
+
+test("a text index does not rule out a job whose payload it could not read", () => {
+  const view = newView();
+  view.setTextIndex("q", true);
+  view.enqueue("q", '"needle"');
+  view.damaged.add(view.bench.engine.lastSeq);
+  view.follow();
+  view.indexText();
+  expect(() => view.fulltext("needle")).toThrow(DamagedPayload);
 });

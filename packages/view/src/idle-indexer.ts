@@ -1,17 +1,14 @@
-// Schedules the indexing of words for moments when the node is not busy.
+// Schedules the background work of the writing thread, such as indexing text, for moments when the node is not busy.
 
-/**
- * The node is busy if one interval of 100 ms has more rows than this. Indexing the words of 10,000 jobs per second
- * would take a tenth of a core.
- */
+/** The node is busy if one interval of 100 ms has more rows than this. */
 const idleRowsMax = 1000;
 /**
- * On a busy node, words are indexed after this long without writes. That is longer than the interval between its
+ * On a busy node, the work starts after this long without writes. That is longer than the interval between its
  * writes.
  */
 const idleMs = 1000;
 
-/** Indexes words step by step. That takes processor time from requests, so it pauses while many jobs arrive. */
+/** Does the work step by step. That takes processor time from requests, so it pauses while many jobs arrive. */
 export class IdleIndexer {
   #nextStep: NodeJS.Immediate | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
@@ -22,7 +19,7 @@ export class IdleIndexer {
   /** Call this after writing an interval, with its number of rows. */
   written(rows: number): void {
     this.stop();
-    if (rows <= idleRowsMax) this.#run();
+    if (rows <= idleRowsMax) this.#nextStep = setImmediate(this.#run);
     else this.#idleTimer = setTimeout(this.#run, idleMs);
   }
 

@@ -1,11 +1,11 @@
 export type { CountQuery } from "./count.js";
-export { cursorAfter } from "./cursor.js";
-export { viewDigest } from "./digest.js";
+export { BadCursor } from "./cursor.js";
 export { ExitGate } from "./exit-gate.js";
 export { removeViews } from "./files.js";
 export type { JobFilter } from "./filter.js";
 export { BadCondition, jqCondition } from "./jq.js";
+export { DamagedPayload } from "./payloads.js";
 export { type Requester, ViewUnavailable } from "./readers.js";
-export { type PageQuery, Searcher, type Selection, TooSlow } from "./search.js";
-export { ViewStore } from "./store.js";
+export { TooSlow } from "./search.js";
+export type { Selection } from "./selection.js";
 export { View, type ViewOptions } from "./view.js";

@@ -18,6 +18,8 @@ const columns = [
   "expires",
   "epoch",
   "segment",
+  "position",
+  "reference",
   "worker",
   "unique_key",
   "parent",
@@ -31,7 +33,6 @@ const columns = [
   "errors",
   "hold",
   "cost",
-  "payload",
 ] as const;
 /** Columns that most jobs leave empty. Rows without them use a shorter statement, which saves a third of the time. */
 const optionalColumns = new Set([
@@ -78,9 +79,10 @@ export class JobWriter {
     if (this.waiting.length === rowsAtOnce * plainColumns.length) this.flush();
   }
 
-  /** Writes a row with all columns. Returns true if the job may be new in the table. */
-  put(seq: number, values: readonly unknown[]): boolean {
-    return this.upsert.run(...values).lastInsertRowid === seq;
+  /** Writes a row with all columns. */
+  put(values: readonly unknown[]): void {
+    this.flush();
+    this.upsert.run(...values);
   }
 
   /** Writes the waiting rows in the order of arrival, because a job can occur twice. */
@@ -100,7 +102,7 @@ export class JobWriter {
 }
 
 function upsertOf(names: readonly string[], rows = 1): string {
-  const places = `(${names.map((name) => (name === "payload" ? "CAST(? AS TEXT)" : "?")).join(", ")})`;
+  const places = `(${names.map(() => "?").join(", ")})`;
   const changes = columns.filter((name) => !fixed.has(name)).map((name) => `${name} = excluded.${name}`);
   return `INSERT INTO jobs(${names.join(", ")}) VALUES${Array(rows).fill(places).join(", ")} ON CONFLICT(seq) DO UPDATE SET ${changes.join(", ")}`;
 }

@@ -1,9 +1,9 @@
-// Builds the SQL conditions for substring searches in text and JSON columns.
+// Builds the SQL conditions for searches for substrings and words in text and JSON columns.
 
 import { includes } from "./includes.js";
 import type { Condition } from "./jq.js";
 import type { Db } from "./schema.js";
-import { lowered } from "./token-set.js";
+import { hasWords } from "./words.js";
 
 /** SQLite compares a pattern anew at each position of a payload, which takes seconds if both are long and alike. */
 const patternCharsMax = 64;
@@ -17,12 +17,20 @@ export function unescaped(json: string): string {
   );
 }
 
-/** Adds the SQL functions that `textContains` and `jsonContains` use. */
+/** Converts only ASCII letters to lower case, like SQLite's `lower`. */
+function lowered(text: string): string {
+  return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
+
+/** Adds the SQL functions that the conditions below use. */
 export function addTextFunctions(db: Db): void {
   const options = { deterministic: true, directOnly: true };
   db.function("has_text", options, (text, lower) => Number(includes(lowered(text as string), lower as string)));
   db.function("json_has_text", options, (json, lower) =>
     Number(includes(lowered(unescaped(json as string)), lower as string)),
+  );
+  db.function("json_has_words", options, (json, words) =>
+    Number(hasWords(unescaped(json as string), (words as string).split(" "))),
   );
   db.function("has_start", options, (text, start) => Number(String(text).startsWith(start as string)));
 }
@@ -46,4 +54,9 @@ export function jsonContains(column: string, text: string): Condition {
     sql: `CASE WHEN ${column} LIKE '%\\%' THEN ${escaped} ELSE ${column} LIKE ? ESCAPE '\\' END`,
     values: [lower, pattern],
   };
+}
+
+/** Returns the condition that some JSON columns together have all of these words, which come from `wordsOf`. */
+export function jsonHasWords(columns: readonly string[], words: readonly string[]): Condition {
+  return { sql: `json_has_words(concat_ws(' ', ${columns.join(", ")}), ?)`, values: [words.join(" ")] };
 }

@@ -3,25 +3,23 @@ import { CountJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
 import Database from "better-sqlite3";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { makeIndexes, makeTables, setFact } from "./schema.js";
+import { payloadsBySeq } from "../test/kit.js";
+import { makeIndexes, makeTables } from "./schema.js";
 import { Searcher, TooSlow } from "./search.js";
 
-/** A view of dead jobs in the group of errors `g`, with all their words in the index. */
+/** A view of dead jobs in the group of errors `g`. */
 function viewOf(payloads: readonly object[]) {
   const db = new Database(":memory:");
   onTestFinished(() => void db.close());
   makeTables(db);
   makeIndexes(db);
-  db.prepare("INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 0, ?, 0, 0)").run(payloads.length);
-  const columns = "seq, queue, state, priority, attempt, max_retries, created, cause, payload";
-  for (const [at, payload] of payloads.entries()) {
-    const values = [at + 1, JSON.stringify(payload)];
-    db.prepare(`INSERT INTO jobs(${columns}) VALUES(?, 1, 6, 2, 1, 1, 1, 'g', ?)`).run(values);
-    db.prepare("INSERT INTO words(rowid, payload) VALUES(?, ?)").run(values);
-  }
-  setFact(db, "words", payloads.length);
+  db.prepare("INSERT INTO queues VALUES(1, 'q', 0, 0, 0, 0, 0, 0, ?, 0, 0)").run(payloads.length);
+  const columns = "seq, queue, state, priority, attempt, max_retries, created, cause";
+  for (const at of payloads.keys())
+    db.prepare(`INSERT INTO jobs(${columns}) VALUES(?, 1, 6, 2, 1, 1, 1, 'g')`).run(at + 1);
+  const reader = payloadsBySeq((seq) => Buffer.from(JSON.stringify(payloads[seq - 1])));
   const clock = { ms: 0 };
-  return { db, clock, searcher: new Searcher(db, () => clock.ms) };
+  return { db, clock, searcher: new Searcher(db, reader, () => clock.ms) };
 }
 
 function counted(payloads: readonly object[], name: string): string[] {
@@ -42,7 +40,12 @@ test("long values are not listed in counts", () => {
 });
 
 test.each([
-  ["jobs", 10, (searcher: Searcher) => searcher.select({ payloadContains: "absent" }, 100, 250)],
+  [
+    "jobs",
+    10,
+    (searcher: Searcher) =>
+      searcher.page({ filter: { payloadContains: "absent" }, sort: "", order: "", limit: 50, cursor: "" }, 250),
+  ],
   ["terms of a text", 1, (searcher: Searcher) => searcher.fulltext("a-1 a-2 a-3 a-4 a-5 a-6", 10, undefined, 250)],
 ])("a search checks its time limit between any two %s", (_, jobs, search) => {
   const { db, clock, searcher } = viewOf(Array(jobs).fill({ text: "a-1 a-2 a-3 a-4 a-5 a-6\n" }));

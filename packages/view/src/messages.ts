@@ -2,38 +2,46 @@
 
 import type { CountQuery } from "./count.js";
 import type { JobFilter } from "./filter.js";
-import type { PageQuery, Selection } from "./search.js";
-import type { FeedPart } from "./store.js";
+import type { PageQuery } from "./search.js";
+import type { Selection } from "./selection.js";
+import type { FeedPart, LogPosition, Progress } from "./store.js";
 
-/** Messages to the writing thread. */
-export type ToWriter =
-  /** Opens a file, or creates it if `fresh`. The response is `opened`. */
-  | { type: "open"; path: string; fresh: boolean; owner: string }
-  /** The response is `applied`. */
-  | { type: "apply"; parts: FeedPart[] }
-  /** Shortens the write-ahead log. No query may be running. The response is `shortened`. */
-  | { type: "shorten" }
-  /** The first interval of a new file is written. The response is `ready`. */
-  | { type: "ready" }
-  /** The response is `closed`. */
-  | { type: "close"; clean: boolean };
+/** The requests to the writing thread, and its response to each. */
+export interface WriterCalls {
+  /** Opens an existing file. If it cannot be used, the response says why, and the file is closed again. */
+  open(request: { path: string; owner: string }): Progress | { fault: string };
+  /** Creates an empty file. */
+  create(request: { path: string; owner: string }): null;
+  /** `index` is set if the parts end an interval. `logBytes` is the size of SQLite's write-ahead log. */
+  apply(request: { parts: FeedPart[]; reached: LogPosition }): {
+    index: number | undefined;
+    buffers: ArrayBuffer[];
+    logBytes: number;
+  };
+  /** See `ViewStore.rowsAfter`. */
+  list(request: { after: number; max: number }): Float64Array;
+  /** Marks a new file as complete, after its first interval. */
+  ready(request: null): null;
+  /** Removes a part of what deleted jobs have left in the database. The response says whether any is left. */
+  erase(request: null): boolean;
+  /** Empties the write-ahead log. The response is false if a running query prevents that. */
+  shorten(request: null): boolean;
+  close(request: null): null;
+}
 
-export type FromWriter =
-  /** If `fault` is set, it says why the file cannot be used, and the file is closed again. */
-  | { type: "opened"; index: number; fault: string | undefined }
-  /** `logBytes` is the size of SQLite's write-ahead log. */
-  | { type: "applied"; index: number | undefined; buffers: ArrayBuffer[]; logBytes: number }
-  | { type: "shortened" }
-  | { type: "ready" }
-  | { type: "closed" }
-  | { type: "failed"; error: string };
+export type ToWriter<Call extends keyof WriterCalls = keyof WriterCalls> = {
+  call: Call;
+  request: Parameters<WriterCalls[Call]>[0];
+};
+
+export type FromWriter = { response: unknown } | { error: string };
 
 /** Queries for a reading thread. */
 export type ViewQuery =
   | { ask: "page"; query: PageQuery }
   | { ask: "count"; query: CountQuery }
   | { ask: "compare"; group: string; queue: string }
-  | { ask: "select"; filter: JobFilter; max: number }
+  | { ask: "select"; filter: JobFilter; max: number; before: number | undefined }
   | { ask: "fulltext"; q: string; limit: number; onlyQueues: readonly string[] | undefined };
 
 /** Messages to a reading thread. Each query gets one response before the next query is sent. */
@@ -41,4 +49,6 @@ export type ToReader = { type: "open"; path: string } | { type: "ask"; question:
 
 export type FromReader =
   | { type: "answer"; bytes: Uint8Array | undefined; selection: Selection | undefined }
-  | { type: "refused"; why: "slow" | "condition" | "failed"; error: string };
+  | { type: "refused"; why: "slow" | "condition" | "damaged" | "failed"; error: string }
+  /** The thread has had no query for a while. */
+  | { type: "idle" };

@@ -130,3 +130,14 @@ it("a quick query that does not answer loses its thread soon, and starts again a
   clock.advance(17_000);
   await expect(stuck).rejects.toBeInstanceOf(TooSlow);
 });
+
+it("an idle thread is ended, unless it has just been given a query", async () => {
+  const { threads, ask } = readers();
+  const first = ask("acme", "a1");
+  await threads[0].finish({ type: "idle" });
+  expect(threads[0].hasEnded).toBe(false);
+  await Promise.all([first, threads[0].finish()]);
+  await threads[0].finish({ type: "idle" });
+  expect(threads[0].hasEnded).toBe(true);
+  await Promise.all([ask("acme", "a2"), threads[1].finish()]);
+});

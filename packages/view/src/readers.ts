@@ -4,8 +4,8 @@
 import { type Clock, FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
 import type { FromReader, ToReader, ViewQuery } from "./messages.js";
+import { DamagedPayload } from "./payloads.js";
 import { TooSlow } from "./search.js";
-import { ViewThread } from "./thread.js";
 
 /** A query first gets this much time. If it needs more, it starts again in the queue of long queries. */
 const quickMs = 250;
@@ -56,7 +56,7 @@ interface Reader {
   cancelTimer: (() => void) | undefined;
 }
 
-/** Threads that execute queries, one at a time each. They start when they are needed. */
+/** Threads that execute queries, one at a time each. They start when they are needed, and end when they are idle. */
 export class Readers {
   /** The file that queries read. */
   path = "";
@@ -74,7 +74,7 @@ export class Readers {
 
   constructor(
     private readonly clock: Clock,
-    private readonly startThread: () => Thread = startWorker,
+    private readonly startThread: () => Thread,
   ) {}
 
   /** Uses this file for all later queries. */
@@ -86,7 +86,8 @@ export class Readers {
   /** Runs a query. Its time limit `timeMs` does not include the time for which it waits for other queries. */
   ask(question: ViewQuery, timeMs: number, by: Requester): Promise<QueryResponse> {
     return new Promise((resolve, reject) => {
-      this.wait({ question, timeMs, by, kind: "quick", resolve, reject });
+      const isContinued = question.ask === "select" && question.before !== undefined;
+      this.wait({ question, timeMs, by, kind: isContinued ? "bulk" : "quick", resolve, reject });
       this.assign();
     });
   }
@@ -97,13 +98,13 @@ export class Readers {
   }
 
   /** Waits for the running queries, then runs `work` before the next ones. */
-  async pause(work: () => Promise<unknown>): Promise<void> {
+  async pause<T>(work: () => Promise<T>): Promise<T> {
     await new Promise<void>((resolve) => {
       this.quiet = resolve;
       this.assign();
     });
     try {
-      await work();
+      return await work();
     } finally {
       this.quiet = undefined;
       this.assign();
@@ -146,6 +147,7 @@ export class Readers {
     const worker = this.startThread();
     const reader: Reader = { worker, asked: undefined, cancelTimer: undefined };
     worker.on("message", (message) => {
+      if (message.type === "idle") return void (reader.asked === undefined && this.remove(reader));
       const asked = this.release(reader);
       if (asked !== undefined) this.handleResponse(asked, message);
     });
@@ -154,7 +156,7 @@ export class Readers {
     return reader;
   }
 
-  private handleResponse(asked: PendingQuery, message: FromReader): void {
+  private handleResponse(asked: PendingQuery, message: Exclude<FromReader, { type: "idle" }>): void {
     if (message.type === "answer") asked.resolve(message);
     else if (message.why === "slow" && asked.kind === "quick" && asked.timeMs > quickMs)
       this.wait({ ...asked, kind: asked.question.ask === "select" ? "bulk" : "long" });
@@ -204,13 +206,8 @@ export class Readers {
   }
 }
 
-function startWorker(): Thread {
-  const worker = new ViewThread("reader");
-  worker.unref();
-  return worker;
-}
-
 function errorOf({ why, error }: Extract<FromReader, { type: "refused" }>): Error {
   if (why === "slow") return new TooSlow(error);
+  if (why === "damaged") return new DamagedPayload(error);
   return why === "condition" ? new BadCondition(error) : new Error(error);
 }

@@ -5,17 +5,18 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 12;
+export const schemaVersion = 13;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
  * milliseconds. There are few indexes, because each costs about a microsecond per job, and one with a condition costs
  * nearly half of that even for a job without such a value. Values that few jobs have and that never change are found
- * through `tags` (see `pairsOfJob`).
+ * through `tags` (see `pairsOfJob`). No table has payloads: `segment`, `position` and `reference` say where they are
+ * (see `PayloadLocation`). `words` and `unindexed` belong to `TextIndex`.
  */
 const tables = `
 CREATE TABLE facts(name TEXT PRIMARY KEY, value) WITHOUT ROWID;
-CREATE TABLE queues(serial INTEGER PRIMARY KEY, name TEXT NOT NULL,
+CREATE TABLE queues(serial INTEGER PRIMARY KEY, name TEXT NOT NULL, has_text_index INTEGER NOT NULL,
   s1 INTEGER, s2 INTEGER, s3 INTEGER, s4 INTEGER, s5 INTEGER, s6 INTEGER, s7 INTEGER, s8 INTEGER);
 CREATE TABLE jobs(
   seq INTEGER PRIMARY KEY,
@@ -32,6 +33,8 @@ CREATE TABLE jobs(
   expires INTEGER,
   epoch INTEGER,
   segment INTEGER,
+  position INTEGER,
+  reference BLOB,
   worker TEXT,
   unique_key TEXT,
   parent TEXT,
@@ -44,14 +47,11 @@ CREATE TABLE jobs(
   cause TEXT,
   errors TEXT,
   hold TEXT,
-  cost REAL,
-  payload TEXT NOT NULL
+  cost REAL
 );
-CREATE TABLE blocks(low INTEGER PRIMARY KEY, high INTEGER NOT NULL, jobs INTEGER NOT NULL, gone INTEGER NOT NULL, chars INTEGER NOT NULL);
-CREATE TABLE pieces(low INTEGER PRIMARY KEY, text BLOB NOT NULL);
-CREATE TABLE grams(low INTEGER PRIMARY KEY, bits BLOB NOT NULL);
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;
-CREATE VIRTUAL TABLE words USING fts5(payload, tags, content='', contentless_delete=1, detail=none);
+CREATE VIRTUAL TABLE words USING fts5(terms, content='', contentless_delete=1, detail=none, tokenize=ascii);
+CREATE TABLE unindexed(seq INTEGER PRIMARY KEY, is_unreadable INTEGER NOT NULL);
 `;
 
 /** States that have an index over all queues: held, retrying, dead, cancelled, scheduled. */
@@ -68,18 +68,23 @@ export const indexedStateCondition = (column: string): string =>
 const indexes = `
 CREATE INDEX jobs_queue ON jobs(queue, state);
 CREATE INDEX jobs_state ON jobs(state) WHERE ${indexedStateCondition("state")};
+CREATE INDEX jobs_record ON jobs(queue, state, segment, position) WHERE segment IS NOT NULL;
 CREATE INDEX jobs_worker ON jobs(worker) WHERE worker IS NOT NULL;
 CREATE INDEX jobs_cause ON jobs(cause) WHERE cause IS NOT NULL;
 `;
 
-/** Configures a connection without syncs. That is safe because the file is only reused after a clean stop. */
+/** Configures the writing connection. */
 export function settings(db: Db): void {
+  db.pragma("auto_vacuum = INCREMENTAL");
   db.pragma("journal_mode = WAL");
-  db.pragma("synchronous = OFF");
-  // This is 16 MiB. A larger cache is not faster, because jobs are written in the order of their rows.
-  db.pragma("cache_size = -16384");
+  // Only checkpoints are synced. A power cut can lose the last transactions, but leaves the file consistent.
+  db.pragma("synchronous = NORMAL");
+  db.pragma("secure_delete = ON");
+  // This is 8 MiB. A larger cache is not faster, because jobs are written in the order of their rows.
+  db.pragma("cache_size = -8192");
   db.pragma("temp_store = MEMORY");
-  db.pragma("wal_autocheckpoint = 16000"); // At 64 MiB, index pages are written to the file once for many changes.
+  db.pragma("wal_autocheckpoint = 4096"); // At 16 MiB, index pages are written to the file once for many changes.
+  db.pragma(`journal_size_limit = ${32 * 1024 * 1024}`);
 }
 
 export function makeTables(db: Db): void {

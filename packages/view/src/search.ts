@@ -1,21 +1,19 @@
 // Runs searches, counts and selections against the database, on a reading thread.
 
 import { create, toBinary } from "@bufbuild/protobuf";
-import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { SearchFulltextResponseSchema, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { firstLine, formatJobId } from "@corvo/protocol";
-import { agentFacts } from "./agent.js";
 import { compareGroup } from "./compare.js";
 import { type CountQuery, Counts } from "./count.js";
-import { type Cursor, orderOf, readCursor, writeCursor } from "./cursor.js";
-import { errorSeparator } from "./facts.js";
-import { type JobFilter, type Plan, planFilter, type QueueFacts } from "./filter.js";
-import { flowMessage } from "./flow.js";
-import { shown as columnsShown, findText, type Row } from "./fulltext.js";
+import { orderOf, readCursor, writeCursor } from "./cursor.js";
+import { type JobFilter, type PayloadTest, type Plan, planFilter, type QueueFacts } from "./filter.js";
+import { allWordsTest, anywhereTest } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
 import { addTextFunctions } from "./json-text.js";
+import { DamagedPayload, type PayloadReader, textOf } from "./payloads.js";
+import { type Candidate, Scanner, type ScanOptions, select, type Visited } from "./scan.js";
 import { type Db, fact } from "./schema.js";
+import { type SelectedRow, type Selection, selectionOf } from "./selection.js";
+import { type SummaryRow, summaryColumns, summaryOf } from "./summary.js";
 import { addTagFunction } from "./tags.js";
 
 /** A request for one page of search results. */
@@ -25,23 +23,12 @@ export interface PageQuery {
   order: string;
   limit: number;
   cursor: string;
+  /** Whether the search may stop early and return a cursor, instead of throwing TooSlow. */
+  allowPartial?: boolean;
 }
 
 /** Thrown when a query exceeds its time limit. */
 export class TooSlow extends Error {}
-
-/** The matching jobs at the time of the search. */
-export interface Selection {
-  index: number;
-  /** The jobs' sequences, oldest first. The next two arrays have the same order. */
-  seqs: Float64Array;
-  created: Float64Array;
-  states: Uint8Array;
-  /** The number of jobs for each queue and state. */
-  groups: [queue: string, state: number, count: number][];
-  /** Whether there are more matching jobs than these. */
-  cut: boolean;
-}
 
 /**
  * The most payload bytes in one page, although a page has at least one job. 1,000 jobs can have 256 MB, and the main
@@ -53,18 +40,25 @@ const pageBytesMax = 1024 * 1024;
  */
 const countedMax = 100_000;
 const countMs = 15;
+/** A count that reads payloads gets more time, because it may have to wait for the main thread. */
+const payloadCountMs = 100;
+/** A scan that can be continued stops after this time, so that other queries get a turn. */
+const partMs = 1_000;
 
 /** Executes searches on one file, one at a time. For every row, the query checks its time limit. */
 export class Searcher {
+  private readonly scanner: Scanner;
   private untilMs = 0;
   private names = new Map<number, string>();
 
   constructor(
     private readonly db: Db,
+    private readonly payloads: PayloadReader,
     private readonly nowMs: () => number,
     /** Returns true if the query must stop as if its time were up. */
     private readonly isCancelled = (): boolean => false,
   ) {
+    this.scanner = new Scanner(db, payloads);
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
       this.checkTime();
       return 1;
@@ -80,21 +74,27 @@ export class Searcher {
     return this.reading(deadlineMs, (index) => {
       const limit = query.limit >= 1 && query.limit <= 1000 ? query.limit : 50;
       const { sort, order } = orderOf(query);
-      const cursor = readCursor(query.cursor, sort, order);
-      const plan = this.plan(query.filter);
-      const places = plan.sources.length === 0 ? [] : this.places(plan, sort, order, cursor, limit + 1);
-      const shown = onePage(places, limit, (place) => place.bytes);
-      const more = shown.length < places.length;
-      const total = this.total(plan, shown.length, more, cursor !== undefined);
-      const last = shown[shown.length - 1];
+      const { after, offset } = readCursor(query);
+      const plan = this.plan(query.filter, this.loadQueues());
+      const page = this.newPage(limit, offset);
+      const options = { sort, order, after, limit: offset + limit + 1 };
+      // A cursor cannot say how many of the jobs before an offset are left.
+      const end = this.walk(plan, options, page.add, () => query.allowPartial === true && page.hasStarted());
+      const isPaged = query.cursor !== "";
+      const isCounted = !(query.allowPartial && plan.test.conditions.length > 0 && (isPaged || end?.isEarly));
+      const total =
+        plan.known !== undefined || (end === undefined && !isPaged)
+          ? { count: plan.known ?? page.jobs.length, atLeast: false }
+          : this.total(isCounted ? plan : undefined, page.jobs.length + (end?.isEarly === false ? 1 : 0));
       return toBinary(
         SearchJobsResponseSchema,
         create(SearchJobsResponseSchema, {
-          jobs: this.rowsAt(shown).map((row) => this.summary(row)),
+          jobs: page.jobs,
           total: BigInt(total.count),
           totalAtLeast: total.atLeast,
-          hasMore: more,
-          cursor: more ? writeCursor(sort, order, sort === "j.seq" ? last.seq : (last.key ?? 0), last.seq) : "",
+          hasMore: end !== undefined,
+          partial: end?.isEarly && page.jobs.length < limit,
+          cursor: end && writeCursor(sort, order, end.last.key, end.last.seq),
           durationMs: BigInt(Math.round(this.nowMs() - startMs)),
           logIndex: BigInt(index),
         }),
@@ -102,22 +102,60 @@ export class Searcher {
     });
   }
 
+  /** Collects the jobs of a page, after skipping `offset` of them. `add` returns false if a job does not fit any more. */
+  private newPage(limit: number, offset = 0) {
+    const rowOf = this.db.prepare(`SELECT ${summaryColumns} FROM jobs WHERE seq = ?`);
+    const jobs: ReturnType<typeof summaryOf>[] = [];
+    let seen = 0;
+    let bytes = 0;
+    const add = ({ job, payload: read }: Visited): boolean => {
+      if (++seen <= offset) return true;
+      if (seen > offset + limit) return false;
+      const payload = read();
+      if (payload === "gone") return true;
+      // A damaged payload must not hide its job, which an operator wants to find and delete.
+      const text = payload === "damaged" ? "null" : textOf(payload);
+      if (payload !== "damaged" && (bytes += payload.length) > pageBytesMax && jobs.length > 0) return false;
+      jobs.push(summaryOf(rowOf.get(job.seq) as SummaryRow, this.names.get(job.queue) ?? "", text));
+      return true;
+    };
+    return { jobs, add, hasStarted: () => seen >= offset };
+  }
+
+  /**
+   * Passes the matching jobs to `take` until it returns false, or until the time is up and `mayStop` agrees. Returns the
+   * last row that is done, or undefined if the scan has reached its end. Throws TooSlow if it cannot stop.
+   */
+  private walk(
+    plan: Plan,
+    options: ScanOptions,
+    take: (visited: Visited) => boolean,
+    mayStop = (): boolean => false,
+  ): { last: Candidate; isEarly: boolean } | undefined {
+    let last: Candidate | undefined;
+    let stopMs: number | undefined;
+    try {
+      for (const visited of this.scanner.scan(plan, options)) {
+        if (visited.match !== undefined && !take(visited)) return last && { last, isEarly: false };
+        last = visited.job;
+        stopMs ??= this.nowMs() + partMs;
+        if (mayStop() && this.nowMs() > stopMs) return { last, isEarly: true };
+      }
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof TooSlow && last !== undefined && mayStop()) return { last, isEarly: true };
+      throw cause;
+    }
+  }
+
   /** Counts jobs, as a CountJobsResponse. After the time limit, it returns the numbers so far. */
   count(query: CountQuery, deadlineMs: number): Uint8Array {
     return this.reading(deadlineMs, (index) => {
-      const plan = this.plan(query.filter);
+      const plan = this.plan(query.filter, this.loadQueues());
       const counts = new Counts(query, this.names);
       if (counts.takeKnown(plan)) return counts.response(index, false);
-      const { sql: columns, values: paths } = counts.columns;
       try {
-        for (const source of plan.sources) {
-          const [sql, values] = select(columns, source, plan.rest, "", true);
-          const rows = this.db
-            .prepare(sql)
-            .raw()
-            .iterate(...paths, ...values);
-          for (const row of rows) counts.add(row as unknown[]);
-        }
+        for (const row of this.matches(plan, counts.columns, counts.readsPayloads)) counts.add(row);
       } catch (cause) {
         if (!(cause instanceof TooSlow)) throw cause;
         return counts.response(index, true);
@@ -126,89 +164,86 @@ export class Searcher {
     });
   }
 
-  /** Compares the jobs of a group of errors with completed ones, as a CompareErrorGroupResponse. */
-  compare(group: string, queue: string, deadlineMs: number): Uint8Array {
-    return this.reading(deadlineMs, (index) => compareGroup(this.db, group, queue, index));
+  /** Yields some columns of the matching jobs, in any order. */
+  private *matches(plan: Plan, columns: Condition, readsPayloads = false): Generator<unknown[]> {
+    if (readsPayloads || plan.test.conditions.length > 0) {
+      for (const { match } of this.scanner.scan(plan, { columns })) if (match !== undefined) yield match;
+      return;
+    }
+    for (const source of plan.sources) {
+      const [sql, values] = select(columns.sql, source, plan.rest);
+      yield* this.db
+        .prepare(sql)
+        .raw()
+        .iterate(...columns.values, ...values) as Iterable<unknown[]>;
+    }
   }
 
-  /** Returns all matching jobs, oldest first, up to `max`. */
-  select(filter: JobFilter, max: number, deadlineMs: number): Selection {
+  /** Compares the jobs of a group of errors with completed ones, as a CompareErrorGroupResponse. */
+  compare(group: string, queue: string, deadlineMs: number): Uint8Array {
+    return this.reading(deadlineMs, (index) =>
+      compareGroup({ db: this.db, payloads: this.payloads, checkTime: () => this.checkTime() }, group, queue, index),
+    );
+  }
+
+  /**
+   * Returns the matching jobs, up to `max`. A filter that reads payloads may stop early. Pass the selection's
+   * `continuesBefore` as `before` to get the next part.
+   */
+  select(filter: JobFilter, max: number, deadlineMs: number, before?: number): Selection {
     return this.reading(deadlineMs, (index) => {
-      const plan = this.plan(filter);
-      const rows: [seq: number, created: number, queue: number, state: number][] = [];
-      for (const source of plan.sources) {
-        const [sql, values] = select("j.seq, j.created, j.queue, j.state", source, plan.rest, "", true);
-        const found = this.db
-          .prepare(`${sql} LIMIT ?`)
-          .raw()
-          .all(...values, max + 1 - rows.length) as typeof rows;
-        for (const row of found) rows.push(row);
-        if (rows.length > max) break;
+      const plan = this.plan(filter, this.loadQueues());
+      const rows: SelectedRow[] = [];
+      if (plan.test.conditions.length === 0) {
+        for (const row of this.matches(plan, { sql: "j.seq, j.created, j.queue, j.state", values: [] }))
+          if (rows.push(row as SelectedRow) > max) break;
+        return selectionOf(index, rows, max, this.names);
       }
-      const cut = rows.length > max;
-      if (cut) rows.length = max;
-      if (rows.some((row, i) => i > 0 && row[0] < rows[i - 1][0])) rows.sort((a, b) => a[0] - b[0]);
-      const groups = new Map<number, [string, number, number]>();
-      for (const [, , queue, state] of rows) {
-        const group = groups.get(queue * 16 + state);
-        if (group) group[2]++;
-        else groups.set(queue * 16 + state, [this.names.get(queue) ?? "", state, 1]);
-      }
-      return {
-        index,
-        seqs: Float64Array.from(rows, (row) => row[0]),
-        created: Float64Array.from(rows, (row) => row[1]),
-        states: Uint8Array.from(rows, (row) => row[3]),
-        groups: [...groups.values()].sort((a, b) => b[2] - a[2]),
-        cut,
-      };
+      const after = before === undefined ? undefined : { key: before, seq: before };
+      const take = ({ job }: Visited): boolean => rows.push([job.seq, job.created, job.queue, job.state]) <= max;
+      const end = this.walk(plan, { after }, take, () => true);
+      return { ...selectionOf(index, rows, max, this.names), continuesBefore: end?.isEarly ? end.last.seq : undefined };
     });
   }
 
   /**
-   * Returns the jobs with these words or this text, as a SearchFulltextResponse. `onlyQueues` restricts the search if
-   * it is set.
+   * Returns the jobs with all the words of a text or, if there are none, those that have the text anywhere, as a
+   * SearchFulltextResponse. `onlyQueues` restricts the search if it is set.
    */
   fulltext(q: string, limit: number, onlyQueues: readonly string[] | undefined, deadlineMs: number): Uint8Array {
     return this.reading(deadlineMs, (index) => {
-      const only = onlyQueues && new Set(onlyQueues);
-      const all = this.loadQueues();
-      const queues = all.filter(({ name }) => only === undefined || only.has(name));
-      const named = queues.filter((queue) => queue.name.toLowerCase().includes(q.toLowerCase()));
-      const rows = findText(this.db, {
-        q,
-        limit,
-        scope: only && queues.map((queue) => queue.serial),
-        named: named.map((queue) => queue.serial),
-        ofNamed: (upTo, max) => {
-          const plan = planFilter({ onlyQueues: named.map((queue) => queue.name) }, all, () => ({
-            low: 1,
-            high: 0,
-            exact: true,
-          }));
-          return this.rowsAt(this.places(plan, "j.seq", "DESC", { key: 0, seq: upTo + 1, offset: undefined }, max));
-        },
-        checkTime: () => this.checkTime(),
-      });
+      const find = (queues: readonly QueueFacts[], test: PayloadTest) => {
+        const page = this.newPage(limit);
+        this.walk(this.plan({ onlyQueues }, queues, test), {}, (one) => page.add(one) && page.jobs.length < limit);
+        return page.jobs;
+      };
+      const queues = this.loadQueues();
+      const words = allWordsTest(q);
+      let jobs = words === undefined ? [] : find(queues, words);
+      if (jobs.length === 0) {
+        // All jobs of a queue match if its name does, so its text index must not rule any out.
+        const isNamed = ({ name }: QueueFacts): boolean => name.toLowerCase().includes(q.toLowerCase());
+        const named = queues.filter(isNamed).map(({ serial }) => serial);
+        const searched = queues.map((queue) => (isNamed(queue) ? { ...queue, hasTextIndex: false } : queue));
+        jobs = find(searched, anywhereTest(q, named));
+      }
+      const results = jobs.map(({ id, queue, state, payloadJson, tagsJson, createdAt }) => ({
+        id,
+        queue,
+        state,
+        payload: payloadJson,
+        tags: tagsJson,
+        createdAt,
+      }));
       return toBinary(
         SearchFulltextResponseSchema,
-        create(SearchFulltextResponseSchema, {
-          q,
-          logIndex: BigInt(index),
-          results: onePage(rows, limit, (row) => Buffer.byteLength(row.payload)).map((row) => ({
-            id: formatJobId(row.created, row.seq),
-            queue: this.names.get(row.queue) ?? "",
-            state: row.state as JobState,
-            payload: row.payload,
-            tags: row.tags ?? "",
-            createdAt: timestamp(row.created),
-          })),
-        }),
+        create(SearchFulltextResponseSchema, { q, logIndex: BigInt(index), results }),
       );
     });
   }
 
-  private checkTime(): void {
+  /** Throws TooSlow if the running query must stop. */
+  checkTime(): void {
     if (this.nowMs() > this.untilMs || this.isCancelled()) throw new TooSlow("the search took too long");
   }
 
@@ -225,9 +260,10 @@ export class Searcher {
 
   private loadQueues(): QueueFacts[] {
     const queues = (this.db.prepare("SELECT * FROM queues").raw().all() as [number, string, ...number[]][]).map(
-      ([serial, name, ...counts]) => ({
+      ([serial, name, hasTextIndex, ...counts]) => ({
         serial,
         name,
+        hasTextIndex: hasTextIndex === 1,
         counts: [0, ...counts],
       }),
     );
@@ -235,13 +271,15 @@ export class Searcher {
     return queues;
   }
 
-  private plan(filter: JobFilter): Plan {
+  private plan(filter: JobFilter, queues: readonly QueueFacts[], test?: PayloadTest): Plan {
     // Creation times are ascending, except where the clock was set back, by at most this value.
     const putBackMs = fact(this.db, "putBackMs");
-    return planFilter(filter, this.loadQueues(), (after, before) => {
-      const range = { low: this.firstLater(after - putBackMs), high: this.firstLater(before - 1 + putBackMs) - 1 };
-      return { ...range, exact: putBackMs === 0 };
+    const seqRange = (after: number, before: number) => ({
+      low: this.firstLater(after - putBackMs),
+      high: this.firstLater(before - 1 + putBackMs) - 1,
+      exact: putBackMs === 0,
     });
+    return planFilter(filter, queues, seqRange, test);
   }
 
   /** Returns the sequence of the first job that was created after this time. */
@@ -263,138 +301,21 @@ export class Searcher {
     return low;
   }
 
-  /** Returns the positions of the matching jobs, sorted. */
-  private places(plan: Plan, sort: string, order: string, cursor: Cursor | undefined, limit: number): Place[] {
-    const rest = [...plan.rest];
-    const after = cursor !== undefined && cursor.offset === undefined && sort === "j.seq" ? cursor.seq : undefined;
-    const beyond = order === "ASC" ? ">" : "<";
-    if (cursor !== undefined && cursor.offset === undefined && sort !== "j.seq") {
-      rest.unshift({ sql: `(${sort}, j.seq) ${beyond} (?, ?)`, values: [cursor.key, cursor.seq] });
-    }
-    const offset = cursor?.offset ?? 0;
-    const key = sort === "j.seq" ? "" : `, ${sort} AS key`;
-    const found: Place[] = [];
-    for (const source of plan.sources) {
-      const onward = after === undefined ? rest : [{ sql: `${source.seq} ${beyond} ?`, values: [after] }, ...rest];
-      const by = sort === "j.seq" ? `${source.seq} ${order}` : `${sort} ${order}, j.seq ${order}`;
-      const [sql, values] = select(
-        `j.seq, octet_length(j.payload) AS bytes${key}`,
-        source,
-        onward,
-        ` ORDER BY ${by} LIMIT ?`,
-        key !== "" || offset > 0,
-      );
-      found.push(...(this.db.prepare(sql).all(...values, limit + offset) as Place[]));
-    }
-    if (plan.sources.length > 1) {
-      const sign = order === "ASC" ? 1 : -1;
-      found.sort((a, b) => sign * ((a.key ?? 0) - (b.key ?? 0) || a.seq - b.seq));
-    }
-    return found.slice(offset, offset + limit);
-  }
-
-  private rowsAt(places: readonly Place[]): Row[] {
-    const row = this.db.prepare(`SELECT ${columnsShown} FROM jobs j WHERE j.seq = ?`);
-    return places.map(({ seq }) => row.get(seq) as Row);
-  }
-
   /**
-   * Returns the number of matching jobs. If that is not stored, it counts for a short time and may return a lower
-   * bound.
+   * Counts the jobs of a plan for a short time, and returns a lower bound if that is not enough or there is no plan.
+   * `known` jobs are known to match.
    */
-  private total(plan: Plan, shownRows: number, more: boolean, paged: boolean): { count: number; atLeast: boolean } {
-    if (plan.known !== undefined) return { count: plan.known, atLeast: false };
-    if (!more && !paged) return { count: shownRows, atLeast: false };
+  private total(plan: Plan | undefined, known: number): { count: number; atLeast: boolean } {
+    if (plan === undefined) return { count: known, atLeast: true };
     let count = 0;
-    const untilMs = this.untilMs;
-    this.untilMs = Math.min(untilMs, this.nowMs() + countMs);
+    this.untilMs = Math.min(this.untilMs, this.nowMs() + (plan.test.conditions.length > 0 ? payloadCountMs : countMs));
     try {
-      for (const source of plan.sources) {
-        const [sql, values] = select("1", source, plan.rest, " LIMIT ?");
-        for (const _ of this.db
-          .prepare(sql)
-          .raw()
-          .iterate(...values, countedMax + 1 - count))
-          count++;
-        if (count > countedMax) return { count: countedMax, atLeast: true };
-      }
+      for (const _ of this.matches(plan, { sql: "1", values: [] }))
+        if (++count > countedMax) return { count: countedMax, atLeast: true };
       return { count, atLeast: false };
     } catch (cause) {
-      if (!(cause instanceof TooSlow)) throw cause;
-      return { count: Math.max(count, shownRows + (more ? 1 : 0)), atLeast: true };
-    } finally {
-      this.untilMs = untilMs;
+      if (!(cause instanceof TooSlow || cause instanceof DamagedPayload)) throw cause;
+      return { count: Math.max(count, known), atLeast: true };
     }
   }
-
-  private summary(row: Row) {
-    return {
-      id: formatJobId(row.created, row.seq),
-      queue: this.names.get(row.queue) ?? "",
-      state: row.state as JobState,
-      payloadJson: row.payload,
-      priority: row.priority,
-      attempt: row.attempt,
-      maxRetries: row.max_retries,
-      uniqueKey: row.unique_key ?? "",
-      batchId: row.batch ?? "",
-      workerId: row.worker ?? "",
-      tagsJson: row.tags ?? "",
-      parentId: row.parent ?? "",
-      chainId: row.chain ?? "",
-      chainStep: row.chain_step ?? undefined,
-      scheduledAt: timestamp(row.scheduled),
-      createdAt: timestamp(row.created),
-      startedAt: timestamp(row.started),
-      completedAt: timestamp(row.completed),
-      failedAt: timestamp(row.failed),
-      errorGroup: row.cause ?? "",
-      lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
-      holdReason: row.state === JobState.HELD ? (row.hold ?? "") : "",
-      costUsd: row.cost ?? 0,
-      agent: row.agent === null ? undefined : agentFacts(row.agent),
-      flow: row.flow === null ? undefined : flowMessage(row.flow),
-    };
-  }
-}
-
-/** Builds a SELECT in which cheap conditions come first, and the time limit is checked for every row. */
-function select(
-  what: string,
-  source: { from: string; condition: Condition },
-  rest: readonly Condition[],
-  tail: string,
-  timed = rest.length > 0,
-): [sql: string, values: (string | number | null)[]] {
-  const where = [
-    source.condition.sql,
-    ...(timed || rest.length > 0 ? ["in_time()"] : []),
-    ...rest.map((one) => `(${one.sql})`),
-  ].join(" AND ");
-  return [
-    `SELECT ${what} FROM ${source.from} WHERE ${where}${tail}`,
-    [...source.condition.values, ...rest.flatMap((one) => one.values)],
-  ];
-}
-
-/** The position of a matching job. */
-interface Place {
-  seq: number;
-  /** The size of its payload. */
-  bytes: number;
-  /** The value of the sort column, unless that is `seq`. */
-  key?: number;
-}
-
-/** Returns the first jobs that fit into one page, and at least one. `bytesOf` gives the size of a job's payload. */
-function onePage<Job>(jobs: readonly Job[], limit: number, bytesOf: (job: Job) => number): readonly Job[] {
-  let bytes = 0;
-  const end = jobs.findIndex((job, i) => i === limit || ((bytes += bytesOf(job)) > pageBytesMax && i > 0));
-  return end === -1 ? jobs : jobs.slice(0, end);
-}
-
-function timestamp(ms: number | null): Timestamp | undefined {
-  if (ms === null) return undefined;
-  const seconds = Math.floor(ms / 1000);
-  return { $typeName: "google.protobuf.Timestamp", seconds: BigInt(seconds), nanos: (ms - seconds * 1000) * 1_000_000 };
 }

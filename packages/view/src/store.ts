@@ -1,15 +1,21 @@
 // Applies the engine's changes to the database, on the writing thread.
 
-import { FeedKind, finishedFixedBytes, JobState, liveFixedBytes, queueFixedBytes } from "@corvo/engine";
+import {
+  type ArchivePlace,
+  FeedKind,
+  finishedFixedBytes,
+  JobState,
+  liveFixedBytes,
+  queueFixedBytes,
+} from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
 import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } from "./facts.js";
 import { JobWriter } from "./job-writer.js";
-import { unescaped } from "./json-text.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
 import { pairsOfJob, type Rare } from "./tags.js";
-import { type Texts, TokenBlocks } from "./token-blocks.js";
+import { TextIndex } from "./text-index.js";
 
 /** Records from the engine's feed. The receiver owns their memory. */
 export interface FeedPart {
@@ -17,105 +23,128 @@ export interface FeedPart {
   used: number;
 }
 
+/** An entry of the replicated log. */
+export interface LogPosition {
+  index: number;
+  term: number;
+}
+
+/** How far a file has followed the engine. */
+export interface Progress {
+  /** The tables contain everything up to this log index. */
+  index: number;
+  /** The end of the archive at `index`. */
+  archiveEnd: ArchivePlace;
+  /** Rows are sent with their current data, so some can be newer than `index`. None is newer than this entry. */
+  reached: LogPosition;
+  /** The serials of the queues. */
+  queues: number[];
+}
+
+/** Deleting many jobs holds this many rows in memory at a time. */
+const deletedAtOnce = 1000;
+/** The file shrinks once this many pages, and a quarter of all pages, are free. One step returns as many. */
+const vacuumPages = 1024;
 const rareColumns = "tags, unique_key, parent, chain, batch, agent, flow";
 const archived = new ArchivedJobReader();
 
 /**
  * The writing side of the view: one connection, one transaction per message, which also updates the log index.
- * Invariant: after a message that ends an interval, `index` is the index of that interval, and the tables contain
- * everything up to it.
+ * After a crash, `progress` therefore describes what the tables contain.
  */
 export class ViewStore {
+  readonly text: TextIndex;
   private readonly jobs: JobWriter;
   private readonly addPair: BetterSqlite3.Statement;
   private readonly dropPair: BetterSqlite3.Statement;
   private readonly dropJob: BetterSqlite3.Statement;
-  private readonly dropWords: BetterSqlite3.Statement;
   private readonly rareOf: BetterSqlite3.Statement;
+  private readonly hasLaterRecord: BetterSqlite3.Statement;
   private readonly putQueue: BetterSqlite3.Statement;
   private readonly putFact: BetterSqlite3.Statement;
-  private readonly addWords: BetterSqlite3.Statement;
-  private readonly hasWords: BetterSqlite3.Statement;
-  private readonly hasOtherPayload: BetterSqlite3.Statement;
-  private readonly pieces: TokenBlocks;
   private readonly names = new Map<number, string>();
-  /** Jobs up to this sequence are in the word and token indexes. Invariant: wordsUpTo ≤ settled ≤ highest. */
-  private wordsUpTo: number;
-  /** The highest sequence at the end of the last interval. Few jobs below it are added later. */
-  private settled: number;
-  private highest: number;
-  /** The log index of the last complete interval. */
-  index: number;
+  private isShrinking = false;
+  private isErasingPages = false;
+  /** Whether the file is complete, with its indexes. */
+  isReady: boolean;
   /** The number of rows written since the file was opened. */
   written = 0;
 
-  private constructor(
-    readonly db: Db,
-    blockJobs?: number,
-  ) {
+  private constructor(readonly db: Db) {
+    this.isReady = fact(db, "ready") === 1;
+    this.text = new TextIndex(db);
     this.jobs = new JobWriter(db);
     this.addPair = db.prepare("INSERT OR IGNORE INTO tags VALUES(?, ?)");
     this.dropPair = db.prepare("DELETE FROM tags WHERE pair = ? AND seq = ?");
     this.dropJob = db.prepare("DELETE FROM jobs WHERE seq = ?");
-    this.dropWords = db.prepare("DELETE FROM words WHERE rowid = ?");
-    this.addWords = db.prepare("INSERT INTO words(rowid, payload, tags) VALUES(?, ?, ?)");
-    this.hasWords = db.prepare("SELECT 1 FROM words WHERE rowid = ?").pluck();
-    this.hasOtherPayload = db.prepare("SELECT 1 FROM jobs WHERE seq = ? AND payload <> CAST(? AS TEXT)").pluck();
     this.rareOf = db.prepare(`SELECT ${rareColumns} FROM jobs WHERE seq = ?`);
-    this.putQueue = db.prepare("INSERT OR REPLACE INTO queues VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
-    this.putFact = db.prepare("UPDATE facts SET value = ? WHERE name = ?");
-    this.index = fact(db, "index");
-    this.wordsUpTo = fact(db, "words");
-    this.highest = this.settled = db.prepare("SELECT ifnull(max(seq), 0) FROM jobs").pluck().get() as number;
-    this.pieces = new TokenBlocks(db, this.wordsUpTo, blockJobs);
+    this.hasLaterRecord = db.prepare("SELECT 1 FROM jobs WHERE seq = ? AND (segment, position) > (?, ?)").pluck();
+    this.putQueue = db.prepare("INSERT OR REPLACE INTO queues VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    this.putFact = db.prepare("INSERT OR REPLACE INTO facts VALUES(?, ?)");
     for (const row of db.prepare("SELECT serial, name FROM queues").all() as { serial: number; name: string }[])
       this.names.set(row.serial, row.name);
   }
 
-  /**
-   * Creates an empty view. Call `ready` after it is filled. Tests pass `blockJobs` to make the token index's blocks
-   * smaller.
-   */
-  static make(db: Db, blockJobs?: number): ViewStore {
+  /** Creates an empty view. Call `ready` after it is filled. */
+  static make(db: Db): ViewStore {
     settings(db);
     db.transaction(() => {
       makeTables(db);
-      for (const name of ["index", "words", "clean", "putBackMs"]) setFact(db, name, 0);
+      setFact(db, "deletedTerms", 0);
     })();
-    return new ViewStore(db, blockJobs);
+    return new ViewStore(db);
   }
 
   /** Opens an existing view that was `ready`. */
   static open(db: Db): ViewStore {
     settings(db);
-    setFact(db, "clean", 0);
     return new ViewStore(db);
   }
 
   /** Completes a new view after its first interval has been written. */
   ready(): void {
-    makeIndexes(this.db);
+    this.db.transaction(() => {
+      makeIndexes(this.db);
+      setFact(this.db, "ready", 1);
+    })();
+    this.isReady = true;
   }
 
-  /** Writes records atomically. Returns the log index if they end an interval. */
-  apply(parts: readonly FeedPart[]): number | undefined {
+  get progress(): Progress {
+    const { db } = this;
+    return {
+      index: fact(db, "index"),
+      archiveEnd: { segment: fact(db, "archiveSegment"), offset: fact(db, "archiveOffset") },
+      reached: { index: fact(db, "reachedIndex"), term: fact(db, "reachedTerm") },
+      queues: [...this.names.keys()],
+    };
+  }
+
+  /** Lists up to `max` rows after a sequence, in the form that `ViewFeed.packStale` takes. */
+  rowsAfter(seq: number, max: number): Float64Array<ArrayBuffer> {
+    const sql =
+      "SELECT seq, queue, state, ifnull(segment, 0), ifnull(position, 0) FROM jobs WHERE seq > ? ORDER BY seq";
+    return new Float64Array((this.db.prepare(`${sql} LIMIT ?`).raw().all(seq, max) as number[][]).flat());
+  }
+
+  /**
+   * Writes records atomically. `reached` is the last entry that the engine had applied when they were packed. Returns
+   * the log index if they end an interval.
+   */
+  apply(parts: readonly FeedPart[], reached?: LogPosition): number | undefined {
     let seen: number | undefined;
     this.db.exec("BEGIN");
     try {
       for (const part of parts) seen = this.take(part) ?? seen;
-      this.pieces.save();
-      if (seen !== undefined) {
-        this.putFact.run(seen, "index");
+      if (reached !== undefined) {
+        this.putFact.run("reachedIndex", reached.index);
+        this.putFact.run("reachedTerm", reached.term);
       }
       this.db.exec("COMMIT");
     } catch (cause) {
       this.jobs.discard();
       if (this.db.inTransaction) this.db.exec("ROLLBACK");
       throw cause;
-    }
-    if (seen !== undefined) {
-      this.index = seen;
-      this.settled = this.highest;
     }
     return seen;
   }
@@ -128,7 +157,7 @@ export class ViewStore {
     for (let at = 0; at < used; at += i32[(at >> 2) + 1]) {
       const double = (at >> 3) + 1;
       const kind = i32[at >> 2];
-      if (kind !== FeedKind.live && kind !== FeedKind.finished) this.jobs.flush();
+      if (kind !== FeedKind.live && kind !== FeedKind.finished && kind !== FeedKind.void) this.jobs.flush();
       switch (kind) {
         case FeedKind.live:
           this.live(bytes, f64, i32, at);
@@ -139,32 +168,47 @@ export class ViewStore {
         case FeedKind.deleted:
           this.forget(f64[double]);
           break;
+        case FeedKind.outdated:
+          if (this.hasLaterRecord.get(f64[double], i32[(at >> 2) + 6], i32[(at >> 2) + 7]) === undefined)
+            this.forget(f64[double]);
+          break;
         case FeedKind.clear:
-          this.forgetAll("queue = ? AND state IN (1, 8) AND epoch < ?", f64[double], i32[(double << 1) + 2]);
+          this.forgetAll("WHERE queue = ? AND state IN (1, 8) AND epoch < ?", f64[double], i32[(double << 1) + 2]);
           break;
         case FeedKind.destroy:
-          this.forgetAll("queue = ?", f64[double]);
+          this.forgetAll("WHERE queue = ?", f64[double]);
+          this.text.set(f64[double], false);
           this.db.prepare("DELETE FROM queues WHERE serial = ?").run(f64[double]);
           this.names.delete(f64[double]);
           break;
-        case FeedKind.purge:
-          this.purge(f64.subarray(double));
-          break;
-        case FeedKind.queue: {
-          const start = at + queueFixedBytes;
-          const name = bytes.toString("utf8", start, start + i32[(double + 9) << 1]);
-          this.putQueue.run(f64[double], name, ...f64.subarray(double + 1, double + 9));
-          this.names.set(f64[double], name);
+        case FeedKind.expired: {
+          const inRange = "queue = ? AND state = ? AND segment = ? AND position >= ? AND position < ?";
+          this.forgetAll(`INDEXED BY jobs_record WHERE ${inRange}`, ...f64.subarray(double, double + 5));
           break;
         }
+        case FeedKind.queue:
+          this.queue(bytes, f64, i32, at);
+          break;
         case FeedKind.seen:
           seen = f64[double];
-          this.putFact.run(f64[double + 1], "putBackMs");
+          for (const [i, name] of ["index", "putBackMs", "archiveSegment", "archiveOffset"].entries())
+            this.putFact.run(name, f64[double + i]);
           break;
       }
     }
     this.jobs.flush();
     return seen;
+  }
+
+  private queue(bytes: Buffer, f64: Float64Array, i32: Int32Array, at: number): void {
+    const d = (at >> 3) + 1;
+    const serial = f64[d];
+    const w = (d + 9) << 1;
+    const name = bytes.toString("utf8", at + queueFixedBytes, at + queueFixedBytes + i32[w]);
+    const hasTextIndex = i32[w + 1];
+    this.putQueue.run(serial, name, hasTextIndex, ...f64.subarray(d + 1, d + 9));
+    this.names.set(serial, name);
+    this.text.set(serial, hasTextIndex === 1);
   }
 
   private live(bytes: Buffer, f64: Float64Array, i32: Int32Array, at: number): void {
@@ -204,6 +248,7 @@ export class ViewStore {
       expires,
       epoch,
       segment: null,
+      position: null,
       worker,
     });
   }
@@ -226,7 +271,8 @@ export class ViewStore {
       failed: r.failedMs,
       expires: r.expireMs,
       epoch: null,
-      segment: i32[w] * 2 ** 32 + i32[w + 1],
+      segment: i32[w],
+      position: i32[w + 1],
       worker: r.workerIdEnd > r.workerIdStart ? bytes.toString("utf8", r.workerIdStart, r.workerIdEnd) : null,
     });
   }
@@ -244,7 +290,7 @@ export class ViewStore {
     const d = documentEnd > documentStart ? factsOfDocument(bytes, documentStart, documentEnd, queue) : noDocument;
     const priority = row.priority >= 0 ? row.priority : q.priority;
     const retries = row.retries ?? q.maxRetries;
-    const { seq, serial, state, attempt, created, epoch, segment, worker } = row;
+    const { seq, serial, state, attempt, created, epoch, segment, position, worker } = row;
     const { uniqueKey: unique_key, parent, chainStep, batch, flow, tags } = q;
     const agent = q.agent && agentText({ ...q.agent, ...d.agent });
     const chain = q.chain === null ? null : fullChain(queue, q.chain);
@@ -252,118 +298,81 @@ export class ViewStore {
     const started = row.started || null;
     const completed = row.completed || null;
     this.written++;
-    if (seq > this.highest) this.highest = seq;
+    // A merge into a sequence's job and a revision change the payload.
+    if (this.text.isUsed)
+      this.text.jobWritten(seq, serial, flow !== null || wasRevised(bytes, documentStart, documentEnd));
     const plain =
       !entered &&
       row.scheduled + row.failed + row.expires === 0 &&
       worker === null &&
       d === noDocument &&
       chainStep === null;
-    if (plain && seq > this.wordsUpTo) {
-      const head = [seq, serial, state, priority, attempt, retries, created];
-      return this.jobs.addPlain([...head, started, completed, epoch, segment, q.payload]);
-    }
-    this.jobs.flush();
+    const head = [seq, serial, state, priority, attempt, retries, created];
+    if (plain) return this.jobs.addPlain([...head, started, completed, epoch, segment, position, q.reference]);
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
-    const head = [seq, serial, state, priority, attempt, retries, created];
     const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, flow, tags];
     const outcome = [d.cause, d.errors, d.hold, d.cost];
-    // A merge into a sequence's job and a revision change the payload, whose words must then be indexed again.
-    const mayHaveChanged = seq <= this.wordsUpTo && (flow !== null || wasRevised(bytes, documentStart, documentEnd));
-    const hasChanged = mayHaveChanged && this.hasOtherPayload.get(seq, q.payload) !== undefined;
-    if (hasChanged) this.forgetWords(seq);
-    const isNew = this.jobs.put(seq, [...head, ...times, epoch, segment, ...rare, ...outcome, q.payload]);
-    if (hasChanged || (seq <= this.wordsUpTo && isNew)) this.late({ seq, payload: q.payload.toString(), tags });
+    this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, flow, tags }))
         this.addPair.run(pair, seq);
   }
 
-  /**
-   * Handles a job that is new here although later ones are already indexed: it changed while an interval was packed. An
-   * update of the last new job looks the same. A job whose payload has changed is indexed again in this way too.
-   */
-  private late(row: Texts): void {
-    if (this.hasWords.get(row.seq) !== undefined) return;
-    this.addWords.run(row.seq, unescaped(row.payload), unescaped(row.tags ?? ""));
-    this.pieces.addLate(row);
-  }
-
-  private forget(seq: number): void {
-    const rare = this.rareOf.get(seq) as Rare | undefined;
-    if (rare === undefined) return;
-    for (const pair of pairsOfJob(rare)) this.dropPair.run(pair, seq);
+  /** Deletes a job. Pass false as `mayHavePairs` if it has no entries in `tags`. */
+  private forget(seq: number, mayHavePairs = true): void {
+    const rare = mayHavePairs ? (this.rareOf.get(seq) as Rare | undefined) : undefined;
+    if (rare !== undefined) for (const pair of pairsOfJob(rare)) this.dropPair.run(pair, seq);
     this.dropJob.run(seq);
-    if (seq <= this.wordsUpTo) this.forgetWords(seq);
+    if (this.text.isUsed) this.text.jobDeleted(seq);
   }
 
-  private forgetWords(seq: number): void {
-    this.dropWords.run(seq);
-    this.pieces.remove(seq);
-  }
-
-  /** Deletes the jobs of a cohort. The column `segment` has a job's segment and offset as one number. */
-  private purge([queue, state, lowSeq, highSeq, segment, start, end]: Float64Array): void {
-    const condition = "seq BETWEEN ? AND ? AND +queue = ? AND +state = ? AND segment >= ? AND segment < ?";
-    this.forgetAll(condition, lowSeq, highSeq, queue, state, segment * 2 ** 32 + start, segment * 2 ** 32 + end);
-  }
-
-  private forgetAll(condition: string, ...values: number[]): void {
-    const { db } = this;
-    const rare = db.prepare(
-      `SELECT seq, ${rareColumns} FROM jobs WHERE ${condition} AND coalesce(${rareColumns}) IS NOT NULL`,
-    );
-    for (const row of rare.all(...values) as (Rare & { seq: number })[])
-      for (const pair of pairsOfJob(row)) this.dropPair.run(pair, row.seq);
-    const indexed = db.prepare(`SELECT seq FROM jobs WHERE ${condition} AND seq <= ?`).pluck();
-    for (const seq of indexed.all(...values, this.wordsUpTo) as number[]) this.pieces.remove(seq);
-    db.prepare(`DELETE FROM words WHERE rowid IN (SELECT seq FROM jobs WHERE ${condition} AND seq <= ?)`).run(
-      ...values,
-      this.wordsUpTo,
-    );
-    db.prepare(`DELETE FROM jobs WHERE ${condition}`).run(...values);
+  /** Deletes the jobs that an SQL clause selects. */
+  private forgetAll(where: string, ...values: number[]): void {
+    const sql = `SELECT seq, coalesce(${rareColumns}) IS NOT NULL FROM jobs ${where} LIMIT ${deletedAtOnce}`;
+    const finding = this.db.prepare(sql).raw();
+    for (;;) {
+      const rows = finding.all(...values) as [seq: number, hasPairs: number][];
+      for (const [seq, hasPairs] of rows) this.forget(seq, hasPairs === 1);
+      if (rows.length < deletedAtOnce) return;
+    }
   }
 
   /**
-   * Adds more jobs to the word and token indexes, and returns false when all are indexed. It runs when there is nothing
-   * else to do, because a job's words cost half as much as the job itself. Until then, searches compare the text of
-   * these jobs.
+   * Returns some free pages to the file system if there are many, or with `always` if there are any. Returns false if
+   * there is nothing more to do.
    */
-  indexWords(max: number): boolean {
-    const { db } = this;
-    const rows = db
-      .prepare("SELECT seq, payload, tags FROM jobs WHERE seq > ? AND seq <= ? ORDER BY seq LIMIT ?")
-      .all(this.wordsUpTo, this.settled, max) as Texts[];
-    if (rows.length === 0) return false;
-    db.transaction(() => {
-      for (const row of rows) {
-        this.addWords.run(row.seq, unescaped(row.payload), unescaped(row.tags ?? ""));
-        this.pieces.add(row);
-      }
-      this.putFact.run(rows[rows.length - 1].seq, "words");
-    })();
-    this.wordsUpTo = rows[rows.length - 1].seq;
-    return rows.length === max;
+  shrink(always = false): boolean {
+    const pages = (name: string): number => this.db.pragma(name, { simple: true }) as number;
+    const free = pages("freelist_count");
+    if (free === 0 || !(always || this.isShrinking || (free > vacuumPages && free > pages("page_count") / 4)))
+      return false;
+    this.db.exec(`PRAGMA incremental_vacuum(${vacuumPages})`);
+    this.isShrinking = free > vacuumPages;
+    // The file is only truncated by a checkpoint.
+    if (!this.isShrinking) this.shortenLog();
+    return this.isShrinking;
   }
 
   /**
-   * Shrinks the token index where jobs were deleted, and returns false if there is nothing to do. It runs when the
-   * thread is idle.
+   * Removes a part of what deleted jobs have left in the database, and returns false when nothing is left. Their rows
+   * were overwritten when they were deleted, but the write-ahead log has old pages until `shortenLog`.
    */
-  tidy(): boolean {
-    return this.pieces.tidy();
+  erase(): boolean {
+    // Terms are purged only once, because jobs that keep being deleted would otherwise let this go on for ever.
+    if (!this.isErasingPages && this.text.purge()) return true;
+    this.isErasingPages = this.shrink(true);
+    return this.isErasingPages;
   }
 
-  /** Moves the write-ahead log to the database. Nothing happens if a query is running. */
-  shortenLog(): void {
-    this.db.pragma("wal_checkpoint(TRUNCATE)");
-  }
-
-  /** Closes the file. Pass `clean` if nothing is pending, so that the file can be used again. */
-  close(clean: boolean): void {
-    if (clean) setFact(this.db, "clean", 1);
-    this.db.close();
+  /** Moves the write-ahead log to the database, and empties it. Returns false if a running query prevents that. */
+  shortenLog(): boolean {
+    const { db } = this;
+    const timeoutMs = db.pragma("busy_timeout", { simple: true });
+    db.pragma("busy_timeout = 0");
+    const isBusy = db.pragma("wal_checkpoint(TRUNCATE)", { simple: true }) === 1;
+    db.pragma(`busy_timeout = ${timeoutMs}`);
+    return !isBusy;
   }
 }
 
@@ -383,5 +392,6 @@ interface RowFacts {
   expires: number;
   epoch: number | null;
   segment: number | null;
+  position: number | null;
   worker: string | null;
 }

@@ -16,7 +16,10 @@ async function endDuringSearch(change: string): Promise<FromReader | undefined> 
   makeTables(db);
   db.exec(change).exec("PRAGMA journal_mode = DELETE; PRAGMA busy_timeout = 0");
   onTestFinished(() => void db.close());
-  const thread = new ViewThread("reader");
+  const thread = new ViewThread("reader", {
+    archive: { dataDirectory: directory, location: { directory: "archive", clusterId: "", shard: 0 } },
+    serve: async ({ seqs }) => seqs.map(() => Buffer.from("{}")),
+  });
   const question = { ask: "fulltext", q: "absent", limit: 1, onlyQueues: undefined } as const;
   thread.postMessage({ type: "open", path: db.name } satisfies ToReader);
   // After this answer, only the search locks the file.
@@ -52,9 +55,11 @@ test("a statement that fails while its thread is ending does not abort the proce
 });
 
 test("an ending thread gives up a search whose time is not over", async () => {
+  // A view cannot be sorted without reading all its rows, and the search checks the time for each.
   const endless = `${numbers("true")} SELECT one.* FROM numbers CROSS JOIN one`;
   const response = await endDuringSearch(`
-    INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created, payload) VALUES(1, 1, 1, 2, 0, 1, 1, '{}');
+    INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created) VALUES(1, 1, 1, 2, 0, 1, 1);
+    INSERT INTO queues VALUES(1, 'q', 0, 1, 0, 0, 0, 0, 0, 0, 0);
     ALTER TABLE jobs RENAME TO one;
     CREATE VIEW jobs AS ${endless}`);
   expect(response).toMatchObject({ type: "refused", why: "slow" });

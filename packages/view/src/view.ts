@@ -1,29 +1,38 @@
-// The entry point of the search index, which the code calls the view. It is a SQLite copy of all jobs that follows the
-// engine with a short delay, and can be deleted and rebuilt at any time.
+// The entry point of the search index, which the code calls the view. It is a SQLite table of all jobs that follows the
+// engine with a short delay, and can be deleted and rebuilt at any time. After a restart, even an unclean one, it
+// continues where its file has stopped.
 
 import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
 import { type Clock, failpoint } from "@corvo/protocol";
+import type { ArchiveStore } from "@corvo/storage";
 import type { CountQuery } from "./count.js";
+import { currentPayloads } from "./current-payloads.js";
+import { readCursor } from "./cursor.js";
 import { removeView, removeViews, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
-import type { FromWriter, ToWriter, ViewQuery } from "./messages.js";
+import type { FromWriter, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
 import { Readers, type Requester, ViewUnavailable } from "./readers.js";
-import type { PageQuery, Selection } from "./search.js";
-import { ViewThread } from "./thread.js";
+import type { PageQuery } from "./search.js";
+import { joinedSelection, type Selection } from "./selection.js";
+import type { LogPosition, Progress } from "./store.js";
+import { type PayloadSources, ViewThread } from "./thread.js";
 
 export interface ViewOptions {
   engine: Engine;
   clock: Clock;
-  /** Reads finished jobs in the order in which they finished. */
-  records(from: ArchivePlace, to: ArchivePlace): AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }>;
+  archive: Pick<ArchiveStore, "recordsBetween" | "findEach" | "readValue" | "location">;
+  /** The shard's data directory, in which the threads find the archive's files. */
+  dataDirectory: string;
   /** The directory of the index files. All its content may be deleted while the server is stopped. */
   directory: string;
   /** Identifies the data directory. An index file with another owner is not used. */
   owner: string;
   /** The index of the state from which the log was replayed. The feed contains all later changes. */
   restoredIndex: number;
+  /** Reports whether this node's log or snapshot contains an entry. It may not be applied yet. */
+  hasEntry(entry: LogPosition): Promise<boolean>;
   /**
    * How long changes are collected before they are written. 100 ms is hardly noticeable, and long enough that most jobs
    * are written only once. Longer intervals save little and delay changes more.
@@ -37,12 +46,14 @@ export interface ViewOptions {
 
 /** The size of one message to the writing thread, which is a few thousand jobs in one transaction. */
 const messageBytes = 512 * 1024;
-/** SQLite creates files that every user can read, but payloads are confidential. */
+/** SQLite creates files that every user can read, but tags and errors are confidential. */
 const directoryMode = 0o750;
 /** After a failed write, the view is rebuilt after this delay. */
 const againMs = 10_000;
-/** Above this size of SQLite's write-ahead log, queries wait until it is shortened. Normally it has 64 MiB. */
-const logBytesMax = 512 * 1024 * 1024;
+/** Above this size of SQLite's write-ahead log, queries wait until it is shortened. Normally it has 16 MiB. */
+const logBytesMax = 256 * 1024 * 1024;
+/** The main thread checks this many rows at a time when it looks for stale ones. */
+const checkedRowsMax = 10_000;
 
 const suspendedMessage =
   "Search is unavailable: the search index was deleted because the disk is almost full. Corvo rebuilds it when there is enough space.";
@@ -55,8 +66,6 @@ const suspendedMessage =
 export class View {
   /** The last log index that the view contains. */
   index = 0;
-  /** Why the view was rebuilt, or an empty string if it was not. */
-  rebuiltBecause = "";
   private readonly feed: ViewFeed;
   private readonly writer: ViewThread;
   private readonly readers: Readers;
@@ -68,7 +77,10 @@ export class View {
   private cancelTimer: (() => void) | undefined;
   private running: Promise<void> | undefined;
   private urgent = false;
-  private shortening = false;
+  private shortening: Promise<boolean> | undefined;
+  private erasing: Promise<unknown> = Promise.resolve();
+  /** The file that was found at the start, until it has caught up with the engine. */
+  private reused: (Progress & { path: string }) | undefined;
   private stopping = false;
   private failed = false;
   /** This is set from `suspend` until the next `rebuild`. It resolves when the files are deleted. */
@@ -83,20 +95,29 @@ export class View {
     if (feed === undefined)
       throw new Error("internal error: the search index cannot start, because the engine does not publish its changes");
     this.feed = feed;
-    this.readers = new Readers(options.clock);
-    this.writer = new ViewThread("writer");
+    const { archive, dataDirectory } = options;
+    const sources: PayloadSources = {
+      archive: { dataDirectory, location: archive.location },
+      serve: (request) => currentPayloads(feed, archive, request),
+    };
+    this.readers = new Readers(options.clock, () => {
+      const thread = new ViewThread("reader", sources);
+      thread.unref();
+      return thread;
+    });
+    this.writer = new ViewThread("writer", sources);
     this.writer.on("message", (message: FromWriter) => this.callbacks.shift()?.(message));
     const ended = (error: string): void => {
       this.ended = error;
-      for (const callback of this.callbacks.splice(0)) callback({ type: "failed", error });
+      for (const callback of this.callbacks.splice(0)) callback({ error });
     };
     this.writer.on("error", (cause) => ended(cause.message));
     this.writer.on("exit", () => ended("the search index thread has exited"));
   }
 
   /**
-   * Opens the view in the directory. Creates a new one if there is none or if it may be wrong. Does not wait until it
-   * is filled.
+   * Opens the view in the directory. Creates a new one if there is none or if it may be wrong. It reads no file before
+   * it returns, so it does not delay the start of the server.
    */
   static async open(options: ViewOptions): Promise<View> {
     const view = new View(options);
@@ -108,36 +129,34 @@ export class View {
     chmodSync(options.directory, directoryMode); // The directory may already exist with wider permissions.
     const files = viewFiles(options.directory);
     view.number = files[0]?.number ?? 0;
-    const fault = files.length === 0 ? "the index file does not exist" : await view.reuseFile(files[0].path);
-    if (fault === undefined) {
-      view.cancelTimer = options.clock.after(0, () => view.run());
-      return view;
-    }
-    view.rebuiltBecause = fault;
-    if (files.length > 0) options.warn("rebuilding the search index", { reason: fault });
-    view.rebuild().catch(() => {}); // `onWriteError` gets the error.
+    if (files.length === 0)
+      view.rebuild().catch(() => {}); // `onWriteError` gets the error.
+    else view.track(view.reuseOrRebuild(files.map(({ path }) => path)));
     return view;
   }
 
-  private async reuseFile(path: string): Promise<string | undefined> {
-    const { engine, owner, restoredIndex } = this.options;
-    const opened = await this.callWriter({ type: "open", path, fresh: false, owner });
-    if (opened.type !== "opened")
-      return opened.type === "failed" ? opened.error : "the search index thread is not responding";
-    if (opened.fault !== undefined) return opened.fault;
-    const fault =
-      opened.index < restoredIndex
-        ? "the index is older than the latest snapshot"
-        : opened.index > engine.appliedIndex
-          ? "the index is ahead of the log"
-          : undefined;
-    if (fault !== undefined) {
-      await this.callWriter({ type: "close", clean: false });
-      return fault;
+  /** There are two files if the server has stopped during a rebuild. The newer one comes first. */
+  private async reuseOrRebuild(paths: readonly string[]): Promise<void> {
+    let reason: string | undefined;
+    for (const path of paths) {
+      if (this.reused === undefined) reason = await this.reuseFile(path);
+      if (this.reused?.path !== path) removeView(path);
     }
-    this.index = opened.index;
-    this.readers.use(path);
-    this.open = true;
+    if (this.stopping || this.isSuspended) return;
+    if (this.reused !== undefined) return this.sendAll();
+    this.options.warn("rebuilding the search index", { reason });
+    this.rebuild().catch(() => {}); // `onWriteError` gets the error.
+  }
+
+  /** Opens a file, or returns why it cannot be used. */
+  private async reuseFile(path: string): Promise<string | undefined> {
+    const opened = await this.callWriter("open", { path, owner: this.options.owner });
+    if ("fault" in opened) return opened.fault;
+    if (!(await this.options.hasEntry(opened.reached))) {
+      await this.callWriter("close", null);
+      return "the index has changes that the log has lost";
+    }
+    this.reused = { ...opened, path };
     return undefined;
   }
 
@@ -174,10 +193,11 @@ export class View {
     for (const one of this.waiting.splice(0)) one.done(false);
     await this.rebuilding?.catch(() => {});
     await this.running;
+    this.reused = undefined;
     this.feed.drop();
     // A deleted file keeps its space for as long as a thread has it open.
     await this.readers.endAll(new ViewUnavailable(suspendedMessage));
-    await this.callWriter({ type: "close", clean: false });
+    await this.closeFile();
     removeViews(this.options.directory);
   }
 
@@ -213,21 +233,46 @@ export class View {
     if (this.running !== undefined || this.stopping || this.failed || this.rebuilding !== undefined) return;
     this.cancelTimer?.();
     this.cancelTimer = undefined;
-    this.running = this.sendAll()
+    this.track(this.sendAll());
+  }
+
+  /** Makes this the running write, after which the next one is scheduled. */
+  private track(write: Promise<void>): void {
+    this.running = write
       .catch((cause: unknown) => this.onWriteError(cause as Error))
       .finally(() => {
         this.running = undefined;
         const more = this.options.engine.appliedIndex > this.index;
         if (more && this.urgent) this.run();
-        else if (more) this.changed();
+        else if (more || this.reused !== undefined) this.changed();
       });
   }
 
   /** Sends one whole interval. */
   private async sendAll(): Promise<void> {
     this.urgent = false;
-    this.feed.begin();
+    const { reused, feed } = this;
+    // A file is ahead of the engine until the node has learned that the last entries of its log are committed.
+    if (reused !== undefined && reused.reached.index > this.options.engine.appliedIndex) return;
+    if (reused === undefined || reused.index >= this.options.restoredIndex) feed.begin();
+    else {
+      // The feed lacks the changes between the file and the snapshot.
+      await this.deleteStale(reused.queues);
+      feed.beginAll(reused.archiveEnd);
+    }
     await this.sendInterval();
+  }
+
+  /** Deletes the queues and rows that the file has, and the engine no longer has in that form. */
+  private async deleteStale(queues: readonly number[]): Promise<void> {
+    await this.apply(this.feed.packDestroyed(queues));
+    for (let after = 0; ; ) {
+      const rows = await this.callWriter("list", { after, max: checkedRowsMax });
+      if (rows.length === 0) return;
+      const { chunks, lastSeq } = this.feed.packStale(rows);
+      await this.apply(chunks);
+      after = lastSeq;
+    }
   }
 
   /** Sends the next message while the writer works on the previous one, because this thread may be slow to respond. */
@@ -253,7 +298,7 @@ export class View {
 
   private async sendArchived(from: ArchivePlace, to: ArchivePlace): Promise<void> {
     let chunks: Parameters<ViewFeed["packArchived"]>[0] = [];
-    for await (const { place, bytes } of this.options.records(from, to)) {
+    for await (const { place, bytes } of this.options.archive.recordsBetween(from, to)) {
       this.feed.packArchived(chunks, place, bytes);
       if (chunks.length < 3) continue;
       await this.apply(chunks);
@@ -265,26 +310,57 @@ export class View {
   private async apply(chunks: readonly { buffer: ArrayBuffer; used: number }[]): Promise<void> {
     this.assertNotSuspended();
     const parts = chunks.map(({ buffer, used }) => ({ buffer, used }));
-    const applied = await this.callWriter(
-      { type: "apply", parts },
-      parts.map((part) => part.buffer),
-    );
-    if (applied.type !== "applied")
-      throw new Error(applied.type === "failed" ? applied.error : "the search index thread sent an unexpected message");
+    const { appliedIndex: index, appliedTerm: term } = this.options.engine;
+    const transfer = parts.map((part) => part.buffer);
+    const applied = await this.callWriter("apply", { parts, reached: { index, term } }, transfer);
     for (const buffer of applied.buffers) this.feed.recycle(buffer);
-    if (applied.logBytes > logBytesMax) this.shortenLog();
+    if (applied.logBytes > logBytesMax) void this.shortenLog();
     if (applied.index === undefined) return;
-    if (this.rebuilding === undefined) this.seen(applied.index);
+    if (this.reused !== undefined && !this.failed) this.serve(this.reused.path);
+    if (this.open && this.rebuilding === undefined) this.seen(applied.index);
   }
 
-  private shortenLog(): void {
-    if (this.shortening) return;
-    this.shortening = true;
-    void this.readers
-      .pause(() => this.callWriter({ type: "shorten" }))
+  /** Lets queries read a file that has caught up. */
+  private serve(path: string): void {
+    this.reused = undefined;
+    this.readers.use(path);
+    this.open = true;
+  }
+
+  /** Empties the write-ahead log between two queries. Resolves to false if that has failed. */
+  private shortenLog(): Promise<boolean> {
+    this.shortening ??= this.readers
+      .pause(() => this.callWriter("shorten", null))
+      .catch(() => false)
       .finally(() => {
-        this.shortening = false;
+        this.shortening = undefined;
       });
+    return this.shortening;
+  }
+
+  /**
+   * Removes what deleted and expired jobs have left in the index's files, such as tags, errors and words, and returns free
+   * pages to the file system. It covers every entry that the engine has applied. Resolves to false if that is not
+   * possible now, for example during a rebuild.
+   */
+  erase(): Promise<boolean> {
+    const erased = this.erasing.then(() => this.eraseNow()).catch(() => false);
+    this.erasing = erased;
+    return erased;
+  }
+
+  private async eraseNow(): Promise<boolean> {
+    if (this.suspension !== undefined) return this.suspension.then(() => true);
+    const index = this.options.engine.appliedIndex;
+    const isUsable = (): boolean => this.open && this.rebuilding === undefined && !this.stopping;
+    await this.running;
+    while (isUsable() && this.index < index) {
+      this.run();
+      await this.running;
+    }
+    while (isUsable() && (await this.callWriter("erase", null)));
+    await this.shortening;
+    return isUsable() && (await this.shortenLog());
   }
 
   private seen(index: number): void {
@@ -295,12 +371,25 @@ export class View {
     for (const one of waiting) if (one.index <= index) one.done(true);
   }
 
-  private callWriter(message: ToWriter, transfer: ArrayBuffer[] = []): Promise<FromWriter> {
-    if (this.ended !== undefined) return Promise.resolve({ type: "failed", error: this.ended });
-    return new Promise((resolve) => {
-      this.callbacks.push(resolve);
-      this.writer.postMessage(message, transfer);
+  private callWriter<Call extends keyof WriterCalls>(
+    call: Call,
+    request: ToWriter<Call>["request"],
+    transfer: ArrayBuffer[] = [],
+  ): Promise<ReturnType<WriterCalls[Call]>> {
+    if (this.ended !== undefined) return Promise.reject(new Error(this.ended));
+    return new Promise((resolve, reject) => {
+      this.callbacks.push((message) =>
+        "error" in message
+          ? reject(new Error(message.error))
+          : resolve(message.response as ReturnType<WriterCalls[Call]>),
+      );
+      this.writer.postMessage({ call, request }, transfer);
     });
+  }
+
+  /** A file that cannot be closed is either deleted next or checked at the next start. */
+  private async closeFile(): Promise<void> {
+    await this.callWriter("close", null).catch(() => {});
   }
 
   /** A write failed, so the file may be wrong. Only the view is affected; it is rebuilt. */
@@ -308,6 +397,7 @@ export class View {
     if (this.stopping || this.isSuspended) return;
     this.failed = true;
     this.open = false;
+    this.reused = undefined;
     this.feed.drop();
     this.options.warn("cannot write to the search index; it will be rebuilt shortly", { error: cause.message });
     this.cancelTimer?.();
@@ -354,9 +444,10 @@ export class View {
     }
   }
 
-  /** Returns a page as a SearchJobsResponse in protobuf. */
+  /** Returns a page as a SearchJobsResponse in protobuf. Throws BadCursor. */
   async page(query: PageQuery, timeMs: number, by: Requester): Promise<Uint8Array> {
-    return (await this.ask({ ask: "page", query: query }, timeMs, by)).bytes!;
+    readCursor(query);
+    return (await this.ask({ ask: "page", query }, timeMs, by)).bytes!;
   }
   /** Returns an encoded CountJobsResponse. After `timeMs`, it has the numbers so far. */
   async count(query: CountQuery, timeMs: number, by: Requester): Promise<Uint8Array> {
@@ -376,9 +467,21 @@ export class View {
   ): Promise<Uint8Array> {
     return (await this.ask({ ask: "fulltext", q, limit, onlyQueues }, timeMs, by)).bytes!;
   }
-  /** Returns all matching jobs, up to `max`. */
+  /**
+   * Returns all matching jobs, up to `max`. A filter that reads payloads goes on in parts for as long as the client
+   * waits, and `timeMs` then applies to each part.
+   */
   async select(filter: JobFilter, max: number, timeMs: number, by: Requester): Promise<Selection> {
-    return (await this.ask({ ask: "select", filter, max }, timeMs, by)).selection!;
+    const parts: Selection[] = [];
+    let left = max;
+    let before: number | undefined;
+    do {
+      const part = (await this.ask({ ask: "select", filter, max: left, before }, timeMs, by)).selection!;
+      parts.push(part);
+      left -= part.seqs.length;
+      before = part.continuesBefore;
+    } while (before !== undefined);
+    return joinedSelection(parts);
   }
 
   private async ask(question: ViewQuery, timeMs: number, by: Requester) {
@@ -422,7 +525,8 @@ export class View {
     this.cancelTimer?.();
     this.cancelTimer = undefined;
     await this.running;
-    await this.callWriter({ type: "close", clean: false });
+    this.reused = undefined;
+    await this.closeFile();
     const old = viewFiles(directory);
     this.number = Math.max(this.number, old[0]?.number ?? 0) + 1;
     const path = join(directory, `view-${this.number}.sqlite`);
@@ -430,20 +534,15 @@ export class View {
     if (!this.open) await this.readers.endAll(new ViewUnavailable("The search index is being built. Try again later."));
     for (const file of old) if (!this.open || file.path !== this.readers.path) removeView(file.path);
     mkdirSync(directory, { recursive: true, mode: directoryMode });
-    const opened = await this.callWriter({ type: "open", path, fresh: true, owner });
-    if (opened.type !== "opened" || opened.fault !== undefined)
-      throw new Error(opened.type === "failed" ? opened.error : "the index file cannot be created");
+    await this.callWriter("create", { path, owner });
     failpoint("view-opened");
     const index = this.options.engine.appliedIndex;
     this.feed.beginAll();
     await this.sendInterval();
     failpoint("view-filled");
-    const ready = await this.callWriter({ type: "ready" });
-    if (ready.type !== "ready")
-      throw new Error(ready.type === "failed" ? ready.error : "the search index thread sent an unexpected message");
+    await this.callWriter("ready", null);
     this.assertNotSuspended();
-    this.readers.use(path);
-    this.open = true;
+    this.serve(path);
     this.failed = false;
     this.seen(index);
     failpoint("view-ready");
@@ -451,25 +550,24 @@ export class View {
     return { durationMs: Math.round(this.options.clock.monotonicMs() - startMs) };
   }
 
-  /** Writes everything that was applied, and closes the file as complete. */
+  /** Writes everything that was applied, and closes the file. */
   async stop(): Promise<void> {
     this.stopping = true;
     this.cancelTimer?.();
     await this.suspension?.catch(() => {});
     await this.rebuilding?.catch(() => {});
     await this.running;
-    let clean = this.open && !this.failed;
     try {
-      if (clean && this.options.engine.appliedIndex > this.index) await this.sendAll();
+      if (this.open && this.options.engine.appliedIndex > this.index) await this.sendAll();
     } catch (cause) {
-      clean = false;
-      this.options.warn("could not finish writing the search index; it will be rebuilt at the next start", {
+      this.options.warn("could not finish writing the search index; it will catch up at the next start", {
         error: (cause as Error).message,
       });
     }
     for (const one of this.waiting.splice(0)) one.done(false);
     await this.readers.stop();
-    await this.callWriter({ type: "close", clean });
+    await this.erasing;
+    await this.closeFile();
     await this.writer.end();
   }
 }

@@ -4,13 +4,17 @@
 import { statSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
+import { ArchiveFileReader, nodeDisk } from "@corvo/storage/files";
 import Database from "better-sqlite3";
 import { ExitGate } from "./exit-gate.js";
 import { IdleIndexer } from "./idle-indexer.js";
 import { BadCondition } from "./jq.js";
-import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery } from "./messages.js";
-import { type Db, fact, schemaVersion, setFact } from "./schema.js";
-import { Searcher, type Selection, TooSlow } from "./search.js";
+import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery, WriterCalls } from "./messages.js";
+import { payloadClient } from "./payload-channel.js";
+import { DamagedPayload, PayloadReader } from "./payloads.js";
+import { type Db, fact, schemaVersion } from "./schema.js";
+import { Searcher, TooSlow } from "./search.js";
+import type { Selection } from "./selection.js";
 import { ViewStore } from "./store.js";
 import type { ThreadData } from "./thread.js";
 
@@ -19,12 +23,18 @@ import type { ThreadData } from "./thread.js";
  * cores. 0 is normal and 19 the lowest priority. 2 has two thirds of the weight of 0, which is enough to keep up.
  */
 const niceness = 2;
+/** After this time without changes, the writing thread empties the write-ahead log and its cache. */
+const writerIdleMs = 5_000;
+/** After this time without queries, a reading thread is ended to free its memory. */
+const readerIdleMs = 30_000;
 
 const port = parentPort!;
-const { role, ending } = workerData as ThreadData;
+const { role, ending, archive, channel } = workerData as ThreadData;
 /** All use of SQLite passes through this gate, so that the process does not exit in the middle of a query. */
 const gate = ExitGate.inherited();
 const isEnding = (): boolean => Atomics.load(ending, 0) === 1;
+const isCancelled = (): boolean => isEnding() || gate.isClosed;
+const files = new ArchiveFileReader(nodeDisk(archive.dataDirectory), archive.location);
 // On Linux the priority belongs to this thread, but on other systems it would change the whole process. Only root may
 // raise a priority, so a niceness that is already higher stays.
 if (process.platform === "linux") setPriority(Math.max(niceness, getPriority()));
@@ -36,64 +46,86 @@ function onMessage<Message>(handle: (message: Message) => void): void {
   port.on("message", (message: Message) => (isEnding() ? process.exit() : gate.run(() => handle(message))));
 }
 
-/** Runs the writing thread. It stores the changes that the engine sends, and builds the full-text index while it is idle. */
+/** Runs the writing thread. It stores the changes that the engine sends, and builds the text index while it is idle. */
 function write(): void {
-  const send = (message: FromWriter, transfer: ArrayBuffer[] = []): void => port.postMessage(message, transfer);
   let store: ViewStore | undefined;
-  /** Indexing has no caller, so the next `apply` reports its error. The view is then rebuilt. */
-  let indexingError: unknown;
-  const indexer = new IdleIndexer(() => {
+  const opened = (): ViewStore => {
+    if (store === undefined) throw new Error("the search index is not open");
+    return store;
+  };
+  const askEngine = payloadClient(channel, () => {
+    if (isCancelled()) throw new Error("the search index is closing");
+  });
+  const payloads = new PayloadReader(files, askEngine);
+  /** Background work has no caller, so the next `apply` reports its error. The view is then rebuilt. */
+  let backgroundError: unknown;
+  const inBackground = (work: (store: ViewStore) => boolean): boolean => {
     try {
-      return gate.run(() => store?.indexWords(100) || store?.tidy()) ?? false;
+      return gate.run(() => store?.isReady && work(store)) ?? false;
     } catch (cause) {
-      indexingError = cause;
+      backgroundError = cause;
       return false;
+    } finally {
+      files.close();
     }
+  };
+  const idleTimer = setTimeout(() => {
+    inBackground((idle) => {
+      idle.db.pragma("shrink_memory");
+      if (!idle.shortenLog()) idleTimer.refresh();
+      return false;
+    });
+  }, writerIdleMs);
+  const indexer = new IdleIndexer(() => {
+    idleTimer.refresh();
+    return inBackground((idle) => idle.text.step(payloads) || idle.shrink());
   });
   let writtenBefore = 0;
-  /** A new file is still being filled with the existing jobs, so its words are not indexed yet. */
-  let loading = false;
-  onMessage((message: ToWriter) => {
-    try {
-      switch (message.type) {
-        case "open": {
-          loading = message.fresh;
-          indexingError = undefined;
-          const opened = message.fresh ? make(message.path, message.owner) : open(message.path, message.owner);
-          store = typeof opened === "string" ? undefined : opened;
-          return send({
-            type: "opened",
-            index: store?.index ?? 0,
-            fault: typeof opened === "string" ? opened : undefined,
-          });
-        }
-        case "apply": {
-          if (store === undefined) throw new Error("the search index is not open");
-          if (indexingError !== undefined) throw indexingError;
-          const index = store.apply(message.parts);
-          const buffers = message.parts.map((part) => part.buffer);
-          send({ type: "applied", index, buffers, logBytes: logBytesOf(store.db) }, buffers);
-          if (index === undefined || loading) return;
-          indexer.written(store.written - writtenBefore);
-          writtenBefore = store.written;
-          return;
-        }
-        case "shorten":
-          store?.shortenLog();
-          return send({ type: "shortened" });
-        case "ready":
-          store?.ready();
-          loading = false;
-          return send({ type: "ready" });
-        case "close":
-          indexer.stop();
-          store?.close(message.clean && indexingError === undefined);
-          store = undefined;
-          writtenBefore = 0;
-          return send({ type: "closed" });
+  const calls: WriterCalls = {
+    open({ path, owner }) {
+      const found = open(path, owner);
+      if (typeof found === "string") return { fault: found };
+      store = found;
+      return store.progress;
+    },
+    create({ path, owner }) {
+      store = make(path, owner);
+      return null;
+    },
+    apply({ parts, reached }) {
+      if (backgroundError !== undefined) throw backgroundError;
+      const index = opened().apply(parts, reached);
+      const { db, written } = opened();
+      idleTimer.refresh();
+      if (index !== undefined) {
+        indexer.written(written - writtenBefore);
+        writtenBefore = written;
       }
+      return { index, buffers: parts.map((part) => part.buffer), logBytes: logBytesOf(db) };
+    },
+    list: ({ after, max }) => opened().rowsAfter(after, max),
+    ready() {
+      opened().ready();
+      indexer.written(0);
+      return null;
+    },
+    erase: () => opened().erase(),
+    shorten: () => opened().shortenLog(),
+    close() {
+      indexer.stop();
+      store?.db.close();
+      store = backgroundError = undefined;
+      writtenBefore = 0;
+      return null;
+    },
+  };
+  onMessage(({ call, request }: ToWriter) => {
+    try {
+      const response = calls[call](request as never);
+      const transfer = call === "apply" ? (response as ReturnType<WriterCalls["apply"]>).buffers : [];
+      port.postMessage({ response } satisfies FromWriter, transfer);
     } catch (cause) {
-      send({ type: "failed", error: (cause as Error).message });
+      port.postMessage({ error: (cause as Error).message } satisfies FromWriter);
     }
   });
 }
@@ -125,10 +157,9 @@ function open(path: string, owner: string): ViewStore | string {
     if (fact(db, "schema") !== schemaVersion) return no("the index was written by another version of Corvo");
     if (db.prepare("SELECT value FROM facts WHERE name = 'owner'").pluck().get() !== owner)
       return no("the index belongs to another data directory");
-    if (fact(db, "clean") !== 1) return no("the server did not shut down cleanly");
+    if (fact(db, "ready") !== 1) return no("the server stopped before the index was complete");
     const check = db.pragma("quick_check(1)", { simple: true });
     if (check !== "ok") return no(`the index is damaged: ${String(check)}`);
-    setFact(db, "clean", 0);
     return ViewStore.open(db);
   } catch (cause) {
     return no((cause as Error).message);
@@ -140,12 +171,17 @@ function read(): void {
   const nowMs = (): number => performance.now();
   let db: Db | undefined;
   let searcher: Searcher | undefined;
+  const payloads = new PayloadReader(
+    files,
+    payloadClient(channel, () => searcher?.checkTime()),
+  );
+  const idleTimer = setTimeout(() => port.postMessage({ type: "idle" } satisfies FromReader), readerIdleMs);
   onMessage((message: ToReader) => {
     if (message.type === "open") {
       db?.close();
       db = new Database(message.path, { readonly: true, fileMustExist: true });
-      db.pragma("cache_size = -32768");
-      searcher = new Searcher(db, nowMs, () => isEnding() || gate.isClosed);
+      db.pragma("cache_size = -4096");
+      searcher = new Searcher(db, payloads, nowMs, isCancelled);
       return;
     }
     const response = { type: "answer" as const, bytes: undefined, selection: undefined };
@@ -159,8 +195,14 @@ function read(): void {
           found.created.buffer as ArrayBuffer,
         ]);
     } catch (cause) {
-      const why = cause instanceof TooSlow ? "slow" : cause instanceof BadCondition ? "condition" : "failed";
-      port.postMessage({ type: "refused", why, error: (cause as Error).message } satisfies FromReader);
+      port.postMessage({
+        type: "refused",
+        why: reasonFor(cause),
+        error: (cause as Error).message,
+      } satisfies FromReader);
+    } finally {
+      files.close();
+      idleTimer.refresh();
     }
   });
   const ask = (question: ViewQuery, deadlineMs: number): Uint8Array | Selection => {
@@ -173,9 +215,15 @@ function read(): void {
       case "compare":
         return searcher.compare(question.group, question.queue, deadlineMs);
       case "select":
-        return searcher.select(question.filter, question.max, deadlineMs);
+        return searcher.select(question.filter, question.max, deadlineMs, question.before);
       case "fulltext":
         return searcher.fulltext(question.q, question.limit, question.onlyQueues, deadlineMs);
     }
   };
+}
+
+function reasonFor(cause: unknown): Extract<FromReader, { type: "refused" }>["why"] {
+  if (cause instanceof TooSlow) return "slow";
+  if (cause instanceof DamagedPayload) return "damaged";
+  return cause instanceof BadCondition ? "condition" : "failed";
 }

@@ -441,7 +441,8 @@ export class SearchBase {
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are
    * no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
    * compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-   * `limit` has not been reached.
+   * `limit` has not been reached. Words match in either case and without accents. The search reads the payloads
+   * of queues that have no text index (see `setTextIndex`).
    *
    * @param text The text to search for. The maximum length is 1,000 characters.
    *

@@ -681,7 +681,7 @@ export interface FoundJob {
   queue: string;
   /** The job's current state. */
   state: JobState;
-  /** The job's payload, exactly as the producer sent it. */
+  /** The job's payload, exactly as the producer sent it. It is `null` if the payload is damaged on disk. */
   payload: unknown;
   /** The JSON text of `payload`, which keeps every digit of large integers. It is empty if there is no value. */
   payloadJson: string;

@@ -2,7 +2,7 @@
 // disk space is short.
 import { resolve } from "node:path";
 import type { OpenedReplica } from "@corvo/replica";
-import type { Storage } from "@corvo/storage";
+import type { LogStore, Storage } from "@corvo/storage";
 import { removeViews, View } from "@corvo/view";
 import type { ServerOptions } from "../config/options.js";
 import { freeBytesOf } from "../util/free-space.js";
@@ -32,19 +32,36 @@ export async function openView(
   opened: OpenedReplica,
   isSuspended: boolean,
 ): Promise<View | undefined> {
-  if (!options.readView) return undefined;
+  if (!options.readView) {
+    // An index that no longer follows the engine would keep the tags and errors of deleted jobs.
+    removeViews(directoryOf(options));
+    return undefined;
+  }
   const { identity } = stores;
   return View.open({
     engine: opened.replica.engine,
     clock: options.clock,
-    records: (from, to) => stores.archive.recordsBetween(from, to),
+    archive: stores.archive,
+    dataDirectory: resolve(options.dataDir),
     directory: directoryOf(options),
     isSuspended,
     owner: `${identity.clusterId}/${identity.nodeId}/${identity.salt}`,
     restoredIndex: opened.restoredFrom?.index ?? 0,
+    hasEntry: ({ index, term }) => hasEntry(stores.log, index, term),
     intervalMs,
     warn: (what, facts) => log.warn(what, facts),
   });
+}
+
+/** Only committed entries are dropped from the log, so an entry before its start is in a snapshot. */
+async function hasEntry(log: LogStore, index: number, term: number): Promise<boolean> {
+  try {
+    if (index >= log.firstIndex && index <= log.lastIndex)
+      for await (const [entry] of log.read(index, index)) return entry.term === term;
+  } catch {
+    // The entry may have been dropped while it was read. A damaged entry makes the index be rebuilt.
+  }
+  return index < log.firstIndex;
 }
 
 export const indexDeletedMessage =

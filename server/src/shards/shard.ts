@@ -72,6 +72,7 @@ export class Shard {
     this.log = log;
     compactor.start({
       eraseWithinMs: options.eraseWithinMs,
+      eraseDerived: view && (() => view.erase()),
       withReserve: async (retry) => {
         this.isRefillPaused = true;
         await stores.archive.releaseReserve();

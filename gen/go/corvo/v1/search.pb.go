@@ -452,7 +452,8 @@ type SearchJobsRequest struct {
 	// The maximum number of results per page, from 1 to 1,000. The default is 50.
 	Limit int32 `protobuf:"varint,52,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The `cursor` from the previous response, to get the next page. Jobs that are added or removed between requests do
-	// not cause other jobs to be skipped or repeated. An invalid cursor returns the first page.
+	// not cause other jobs to be skipped or repeated. An invalid cursor, or one from a search with another `sort` or
+	// `order`, is rejected with `INVALID_VALUE`.
 	Cursor string `protobuf:"bytes,53,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
@@ -898,7 +899,7 @@ type JobSummary struct {
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The job's current state.
 	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.JobState" json:"state,omitempty"`
-	// The job's payload, exactly as the producer sent it.
+	// The job's payload, exactly as the producer sent it. It is `null` if the payload is damaged on disk.
 	PayloadJson string `protobuf:"bytes,4,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// The job's priority: 0 for critical, 1 for high, 2 for normal, and 3 to 9 for lower priorities.
 	Priority int32 `protobuf:"varint,5,opt,name=priority,proto3" json:"priority,omitempty"`

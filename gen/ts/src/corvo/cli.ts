@@ -309,7 +309,7 @@ export const methods = {
     {"name":"sort","kind":"text","words":["created_at","priority","started_at","completed_at","attempt"],"help":["The field to sort by: created_at (the default), {priority}, started_at, completed_at or attempt.","Jobs with equal values are sorted by age."]},
     {"name":"order","kind":"text","words":["asc","desc"],"help":["The sort direction: asc or desc.","The default is desc."]},
     {"name":"limit","kind":"integer","help":["The maximum number of results per page, from 1 to 1,000.","The default is 50."]},
-    {"name":"cursor","kind":"text","help":["The cursor from the previous response, to get the next page.","Jobs that are added or removed between requests do not cause other jobs to be skipped or repeated.","An invalid cursor returns the first page."]},
+    {"name":"cursor","kind":"text","help":["The cursor from the previous response, to get the next page.","Jobs that are added or removed between requests do not cause other jobs to be skipped or repeated."]},
     {"name":"why","kind":"bool","help":["Includes the reason why each job is not running, for the first 200 jobs on the page."]},
     {"name":"allow_partial","kind":"bool","help":["Lets a search that must read many payloads stop early, instead of failing with DEADLINE.","Do not set it if you act on all matching jobs, unless you follow the cursors to the end."]},
   ]},

@@ -5,12 +5,29 @@ import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { findQueueByFullName, isVisible, liveJobRow, recordState, visibleRecord } from "./resolve.js";
 import type { State } from "./state.js";
 import type { ArchivePlace } from "./tables/archive.js";
+import { noBytes } from "./tables/bytes.js";
 import type { Cohort } from "./tables/cohorts.js";
 import type { Queue } from "./tables/queues.js";
-import { type FeedChunk, FeedChunks, FeedKind, putDeleted, putFinished, putLive, putQueue } from "./view-format.js";
+import {
+  type FeedChunk,
+  FeedChunks,
+  FeedKind,
+  putDeleted,
+  putDestroyed,
+  putFinished,
+  putLive,
+  putQueue,
+} from "./view-format.js";
 
 /** Finished jobs are copied for the search index up to this total size. Any others are read back from the archive. */
 const copyBytesMax = 32 * 1024 * 1024;
+
+declare module "./state.js" {
+  interface EngineOptions {
+    /** Lowers `copyBytesMax`, for tests. */
+    feedCopyBytesMax?: number;
+  }
+}
 
 /** The changes up to one log index, while they are being sent to the search index. */
 interface Interval {
@@ -23,6 +40,8 @@ interface Interval {
   /** The finished jobs from here to `scanTo` were not copied, and must be read from the archive. */
   scanFrom: ArchivePlace | undefined;
   scanTo: ArchivePlace;
+  /** The places of the jobs that were not copied. The scan misses those that have been deleted since. */
+  uncopied: FeedChunk[];
   rows: Int32Array;
   rowsCount: number;
   rowsAt: number;
@@ -50,12 +69,11 @@ export class ViewFeed {
   private ops: FeedChunk[] = [];
   private finishedChunks: FeedChunk[] = [];
   private finishedBytes = 0;
+  private uncopied: FeedChunk[] = [];
   private scanFrom: ArchivePlace | undefined;
   private interval: Interval | undefined;
   /** How often the copies of finished jobs have exceeded `copyBytesMax`. */
   overflows = 0;
-  /** The index of the last entry whose changes have all been packed. */
-  packedIndex = 0;
 
   constructor(private readonly s: State) {}
 
@@ -107,13 +125,15 @@ export class ViewFeed {
 
   /** Records that a job was written to the archive. */
   finished(place: ArchivePlace, seq: number, queueSerial: number, state: number, bytes: Uint8Array): void {
-    if (this.scanFrom !== undefined) return;
-    if (this.finishedBytes >= copyBytesMax) {
-      this.scanFrom = { ...place };
-      this.overflows++;
+    if (this.finishedBytes < (this.s.options.feedCopyBytesMax ?? copyBytesMax)) {
+      this.finishedBytes += putFinished(this.chunks, this.finishedChunks, place, seq, queueSerial, state, bytes);
       return;
     }
-    this.finishedBytes += putFinished(this.chunks, this.finishedChunks, place, seq, queueSerial, state, bytes);
+    if (this.scanFrom === undefined) {
+      this.scanFrom = { ...place };
+      this.overflows++;
+    }
+    this.finishedBytes += putFinished(this.chunks, this.uncopied, place, seq, queueSerial, state, noBytes);
   }
 
   /** Records that a job was deleted. */
@@ -131,15 +151,14 @@ export class ViewFeed {
 
   /** Records that a queue was deleted with all its jobs. */
   destroyed(queue: Queue): void {
-    const chunk = this.chunks.room(this.ops, 16);
-    chunk.f64[(chunk.begin(FeedKind.destroy, 16) >> 3) + 1] = queue.serial;
+    putDestroyed(this.chunks, this.ops, queue.serial);
   }
 
   /** Records that the jobs of a cohort were deleted. */
-  expired(queue: Queue, { state, lowSeq, highSeq, segment, startOffset, endOffset }: Cohort): void {
-    const chunk = this.chunks.room(this.ops, 64);
-    const at = chunk.begin(FeedKind.purge, 64) >> 3;
-    chunk.f64.set([queue.serial, state, lowSeq, highSeq, segment, startOffset, endOffset], at + 1);
+  expired(queue: Queue, { state, segment, startOffset, endOffset }: Cohort): void {
+    const chunk = this.chunks.room(this.ops, 48);
+    const at = chunk.begin(FeedKind.expired, 48) >> 3;
+    chunk.f64.set([queue.serial, state, segment, startOffset, endOffset], at + 1);
   }
 
   // The search index calls the following methods.
@@ -156,6 +175,7 @@ export class ViewFeed {
       finished: this.finishedChunks,
       scanFrom: this.scanFrom,
       scanTo: { ...s.archive.next },
+      uncopied: this.uncopied,
       rows: this.rows,
       rowsCount: this.rowsCount,
       rowsAt: 0,
@@ -167,24 +187,30 @@ export class ViewFeed {
     this.ops = [];
     this.finishedChunks = [];
     this.finishedBytes = 0;
+    this.uncopied = [];
     this.scanFrom = undefined;
     this.rows = new Int32Array(1024);
     this.rowsCount = 0;
     this.deletedSeqs = [];
   }
 
-  /** Starts an interval with the whole state, to fill a new search index. It replaces the current interval. */
-  beginAll(): void {
+  /**
+   * Starts an interval with the whole state, to fill a new search index. It replaces the current interval.
+   *
+   * Pass `archiveFrom` for an existing index that has all finished jobs before that place, but is older than the
+   * snapshot from which the engine was restored. Delete its stale rows first, with `packDestroyed` and `packStale`.
+   */
+  beginAll(archiveFrom?: ArchivePlace): void {
     const { s } = this;
     this.begin();
     const all = this.interval!;
-    for (const queue of all.queues) queue.isInViewFeed = false;
     all.queues = [...s.queues.bySerial.values()];
-    all.ops = [];
+    if (archiveFrom === undefined) Object.assign(all, { ops: [], uncopied: [], deleted: [] });
+    else all.uncopied.push(...all.finished);
     all.finished = [];
-    all.deleted = [];
     const [first] = s.archive.segments.keys();
-    all.scanFrom = first === undefined ? undefined : { segment: first, offset: 0 };
+    const isFromStart = archiveFrom === undefined || archiveFrom.segment < first;
+    all.scanFrom = first === undefined ? undefined : isFromStart ? { segment: first, offset: 0 } : archiveFrom;
     all.rows = new Int32Array(s.jobs.used);
     all.rowsCount = 0;
     this.bits.fill(0);
@@ -194,6 +220,43 @@ export class ViewFeed {
       this.bits[row >>> 5] |= 1 << (row & 31);
       all.rows[all.rowsCount++] = row;
     }
+  }
+
+  /** Packs the deletion of those among these queues that no longer exist. */
+  packDestroyed(queueSerials: readonly number[]): FeedChunk[] {
+    const chunks: FeedChunk[] = [];
+    for (const serial of queueSerials)
+      if (!this.s.queues.bySerial.has(serial)) putDestroyed(this.chunks, chunks, serial);
+    return chunks;
+  }
+
+  /**
+   * Packs the deletion of the rows whose job is neither unfinished nor in the same record any more. Each row has five
+   * numbers: the sequence, the queue's serial, the state, and the segment and offset of the record, or two zeros.
+   */
+  packStale(rows: Float64Array): { chunks: FeedChunk[]; lastSeq: number } {
+    const { s } = this;
+    const chunks: FeedChunk[] = [];
+    let seq = 0;
+    for (let at = 0; at < rows.length; at += 5) {
+      seq = rows[at];
+      const queue = s.queues.bySerial.get(rows[at + 1]);
+      const isStored = rows[at + 3] !== 0 && recordState(s, seq, queue, rows[at + 2], rows[at + 3], rows[at + 4]) > 0;
+      if (!isStored && liveJobRow(s, seq) === -1) putDeleted(this.chunks, chunks, seq);
+    }
+    return { chunks, lastSeq: seq };
+  }
+
+  /** Returns the stored request of an unfinished job. The bytes are valid until the next entry is applied. */
+  requestOf(seq: number): Uint8Array | undefined {
+    const { s } = this;
+    const row = liveJobRow(s, seq);
+    return row !== -1 && isVisible(s, row) ? s.arena.view(s.jobs.request(row)) : undefined;
+  }
+
+  /** Reports whether the job in a record of the archive is finished and still exists, possibly in a newer record. */
+  hasJob(place: ArchivePlace, bytes: Uint8Array): boolean {
+    return visibleRecord(this.s, archived.read(bytes), place.segment, place.offset) !== 0;
   }
 
   /** Abandons the current interval after the search index has failed. The next call must be `beginAll`. */
@@ -254,16 +317,19 @@ export class ViewFeed {
           one.stage++;
           break;
         case Stage.finished:
-          while (left > 0) {
-            const chunk = one.finished.shift();
-            if (chunk === undefined) break;
-            this.revise(chunk, one.deleted);
+        case Stage.uncopied: {
+          const isCopied = one.stage === Stage.finished;
+          const waiting = isCopied ? one.finished : one.uncopied;
+          while (left > 0 && waiting.length > 0) {
+            const chunk = waiting.shift()!;
+            this.revise(chunk, isCopied ? FeedKind.finished : FeedKind.void);
             out.push(chunk);
             left -= chunk.used;
           }
-          if (one.finished.length > 0) return { chunks: out, done: false };
+          if (waiting.length > 0) return { chunks: out, done: false };
           one.stage++;
           break;
+        }
         case Stage.archive:
           if (one.scanFrom !== undefined) return { chunks: out, done: false };
           one.stage++;
@@ -281,11 +347,9 @@ export class ViewFeed {
           break;
         default: {
           for (const queue of one.queues) putQueue(this.chunks, out, queue);
-          const chunk = this.chunks.room(out, 24);
-          const at = chunk.begin(FeedKind.seen, 24) >> 3;
-          chunk.f64[at + 1] = one.index;
-          chunk.f64[at + 2] = this.s.putBackMs;
-          this.packedIndex = one.index;
+          const chunk = this.chunks.room(out, 40);
+          const at = chunk.begin(FeedKind.seen, 40) >> 3;
+          chunk.f64.set([one.index, this.s.putBackMs, one.scanTo.segment, one.scanTo.offset], at + 1);
           this.interval = undefined;
           return { chunks: out, done: true };
         }
@@ -298,8 +362,8 @@ export class ViewFeed {
     this.chunks.recycle(buffer);
   }
 
-  /** Invalidates the copies of finished jobs that are outdated, and adds the jobs that no longer exist to `deleted`. */
-  private revise(chunk: FeedChunk, deleted: number[]): void {
+  /** Checks which records of finished jobs are still valid, and gives those the kind `kindIfValid`. */
+  private revise(chunk: FeedChunk, kindIfValid: number): void {
     const { s } = this;
     for (let at = 0; at < chunk.used; at += chunk.i32[(at >> 2) + 1]) {
       const word = at >> 2;
@@ -307,10 +371,9 @@ export class ViewFeed {
       const seq = chunk.f64[double + 1];
       const queue = s.queues.bySerial.get(chunk.f64[double + 2]);
       const state = recordState(s, seq, queue, chunk.i32[word + 9], chunk.i32[word + 6], chunk.i32[word + 7]);
-      if (state > 0) continue;
-      chunk.i32[word] = FeedKind.void;
-      // The search index may still have the job as unfinished.
-      if (state === 0 && liveJobRow(s, seq) === -1) deleted.push(seq);
+      // The search index may still have a deleted job as unfinished.
+      const isDeleted = state === 0 && liveJobRow(s, seq) === -1;
+      chunk.i32[word] = state > 0 ? kindIfValid : isDeleted ? FeedKind.outdated : FeedKind.void;
     }
   }
 
@@ -348,8 +411,9 @@ enum Stage {
   ops = 0,
   finished = 1,
   archive = 2,
-  rows = 3,
-  deleted = 4,
+  uncopied = 3,
+  rows = 4,
+  deleted = 5,
 }
 
 const archived = new ArchivedJobReader();

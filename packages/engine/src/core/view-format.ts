@@ -10,7 +10,7 @@ import type { Queue } from "./tables/queues.js";
  * 8.
  */
 export const FeedKind = {
-  /** An outdated record, which the reader must skip. */
+  /** A superseded record, which the reader must skip. */
   void: 0,
   /** The current data of an unfinished job. */
   live: 1,
@@ -22,21 +22,26 @@ export const FeedKind = {
   clear: 4,
   /** A queue was deleted with all its jobs. */
   destroy: 5,
-  /**
-   * The jobs of a cohort were deleted. Seven doubles follow: the queue's serial, the state, the lowest and highest
-   * sequence number, the segment, and the offsets at which the cohort's records start and end.
-   */
-  purge: 6,
-  /** A queue's name and its number of jobs in each state. */
+  /** Retention has deleted the jobs of one queue and state whose records are in a range of one segment. */
+  expired: 6,
+  /** A queue's name, whether it has a text index, and its number of jobs in each state. */
   queue: 7,
-  /** The end of an interval, with its log index and the total time by which the clock has been set back. */
+  /**
+   * The end of an interval, with its log index, the total time by which the clock has been set back, and the end of the
+   * archive.
+   */
   seen: 8,
+  /**
+   * Has the layout of `finished`, for a job that was deleted before the search index heard that it had finished. The
+   * reader deletes the job unless it has a later record.
+   */
+  outdated: 9,
 } as const;
 
 const feedHeaderBytes = 8;
 const chunkBytes = 256 * 1024;
 /** This many chunks are kept for reuse. */
-const sparesMax = 32;
+const sparesMax = 8;
 
 /** A buffer of records that is transferred to the search index's thread. */
 export class FeedChunk {
@@ -141,6 +146,11 @@ export function putDeleted(chunks: FeedChunks, into: FeedChunk[], seq: number): 
   return 16;
 }
 
+export function putDestroyed(chunks: FeedChunks, into: FeedChunk[], queueSerial: number): void {
+  const chunk = chunks.room(into, 16);
+  chunk.f64[(chunk.begin(FeedKind.destroy, 16) >> 3) + 1] = queueSerial;
+}
+
 export function putQueue(chunks: FeedChunks, into: FeedChunk[], queue: Queue): void {
   if (queue.destroyed) return;
   const size = (queueFixedBytes + queue.nameBytes.length + 7) & ~7;
@@ -152,6 +162,7 @@ export function putQueue(chunks: FeedChunks, into: FeedChunk[], queue: Queue): v
   for (const value of [queue.serial, pending, active, held, completed, retrying, dead, cancelled, scheduled])
     chunk.f64[d++] = value;
   chunk.i32[d << 1] = queue.nameBytes.length;
+  chunk.i32[(d << 1) + 1] = Number(queue.hasTextIndex);
   chunk.u8.set(queue.nameBytes, at + queueFixedBytes);
 }
 

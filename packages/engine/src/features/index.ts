@@ -19,6 +19,7 @@ import { queueLimits } from "./queue-limits/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
 import { shards } from "./shards/index.js";
+import { textIndex } from "./text-index/index.js";
 import { timeLimits } from "./time-limits/index.js";
 import { uniqueKeys } from "./unique-keys/index.js";
 import { webhooks } from "./webhooks/index.js";
@@ -46,4 +47,5 @@ export const features = [
   auditLog,
   clusterNodes,
   shards,
+  textIndex,
 ] as const;

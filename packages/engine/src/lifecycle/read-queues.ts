@@ -17,6 +17,7 @@ import { type QueueRetention, retentionOf } from "./retention.js";
 export interface QueueRecord extends QueueSettings {
   name: string;
   paused: boolean;
+  textIndex: boolean;
   createdMs: number;
   pending: number;
   active: number;
@@ -52,6 +53,7 @@ function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
   return {
     name: nameFor(tenant, q),
     paused: q.paused,
+    textIndex: q.hasTextIndex,
     ...settings,
     createdMs: q.createdMs,
     pending: q.pending + q.blocked,

@@ -1,8 +1,5 @@
 // Retention deletes finished jobs that are too old or take too much space. The leader logs a `PurgeCommand` whenever a
 // dry run shows that it would change something, so an idle server logs nothing.
-//
-// The cohorts of a queue and state expire strictly in order, so the search index needs only one position to know which
-// of their jobs are gone.
 
 import { type PurgeCommand, PurgeCommandSchema, PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";

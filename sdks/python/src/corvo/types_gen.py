@@ -1265,7 +1265,7 @@ class FoundJob:
 
     @property
     def payload(self) -> Any:
-        """The job's payload, exactly as the producer sent it."""
+        """The job's payload, exactly as the producer sent it. It is `null` if the payload is damaged on disk."""
         value: Any = convert.parsed(self.payload_json, {})
         return value
 

@@ -72,7 +72,6 @@ export function* queueRows(
 
 export function queueMessage(row: QueueRow): Queue {
   return toMessage(QueueSchema, {
-    textIndex: false,
     ...row,
     inPerSecond: row.enqueuedPerSecond,
     outPerSecond: row.startedPerSecond,

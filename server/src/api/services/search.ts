@@ -36,10 +36,14 @@ export const searchService = (deps: ServiceDeps) =>
   ({
     async searchJobs(request, context) {
       const call = callOf(context);
-      const { sort, order, limit, cursor } = request;
+      const { sort, order, limit, cursor, allowPartial } = request;
       const filter = filterOf(call, request);
       const page = await ask(deps, call, Number(request.minIndex), (view, timeMs, by) =>
-        view.page({ filter: { ...filter, ...within(deps, call) }, sort, order, limit, cursor }, timeMs, by),
+        view.page(
+          { filter: { ...filter, ...within(deps, call) }, sort, order, limit, cursor, allowPartial },
+          timeMs,
+          by,
+        ),
       );
       const found = withLive(deps.replica.engine, fromBinary(SearchJobsResponseSchema, page));
       shownJobs(call, found.jobs);

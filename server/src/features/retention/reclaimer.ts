@@ -14,8 +14,8 @@ type ReclaimerDeps = Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs"> & 
 const checkIntervalMs = 1000;
 /** A search index that turns out not to fit is rebuilt no more often than this. */
 const rebuildPauseMs = 60_000;
-/** About how much larger a search index is than the jobs that it contains. */
-const indexBytesPerByte = 2;
+/** A generous estimate of the space that a job with a few tags and an error takes in the search index. */
+const indexBytesPerJob = 1024;
 
 /** Starts the retention of each shard, and the reclaimer. */
 export function startReclaiming(shards: readonly ReclaimerDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
@@ -91,7 +91,7 @@ class Reclaimer {
 /** Returns whether disk space is short. If it is not, the shard gets its search index back when that fits. */
 async function giveUpDerivedData(part: Part): Promise<boolean> {
   const { shard, options, clock } = part.deps;
-  const { view, log, archive, replica } = shard;
+  const { view, log, replica } = shard;
   const spare = await spareBytes(options);
   if (spare < 0 || shard.isDiskFull) {
     if (view === undefined || view.isSuspended) return true;
@@ -100,8 +100,9 @@ async function giveUpDerivedData(part: Part): Promise<boolean> {
     log.warn(indexDeletedMessage);
     return true;
   }
-  const fits = spare >= indexBytesPerByte * (archive.bytes + replica.memoryBytes);
-  if (view?.isSuspended && fits && clock.monotonicMs() >= part.rebuildAfterMs) {
+  if (!view?.isSuspended || clock.monotonicMs() < part.rebuildAfterMs) return false;
+  const { liveJobs, archiveSegments } = replica.engine;
+  if (spare >= indexBytesPerJob * archiveSegments.reduce((sum, { jobs }) => sum + jobs, liveJobs)) {
     log.info("rebuilding the search index because there is enough disk space again");
     view.rebuild().catch(() => {}); // the view logs its error and tries again
   }

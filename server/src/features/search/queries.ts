@@ -5,7 +5,16 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { SearchFilter, SearchJobsRequest } from "@corvo/gen/corvo/v1/search_pb.js";
 import { isServerChainId } from "@corvo/protocol";
 import { type Call, type ClientNames, rejected } from "@corvo/transport";
-import { BadCondition, type JobFilter, type Requester, TooSlow, type View, ViewUnavailable } from "@corvo/view";
+import {
+  BadCondition,
+  BadCursor,
+  DamagedPayload,
+  type JobFilter,
+  type Requester,
+  TooSlow,
+  type View,
+  ViewUnavailable,
+} from "@corvo/view";
 import { fullName, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
@@ -72,7 +81,12 @@ export function refusal(cause: unknown): unknown {
       field: "payload_jq",
     });
   if (cause instanceof TooSlow)
-    return rejected("DEADLINE", "The search took too long. Narrow it down by queue, state or time range.");
+    return rejected(
+      "DEADLINE",
+      "The search took too long. Narrow it down by queue, state or time range. To search many payloads, turn on the queue's text index, or search for jobs with allow_partial and follow the cursors.",
+    );
+  if (cause instanceof BadCursor) return rejected("INVALID_VALUE", cause.message, { field: "cursor" });
+  if (cause instanceof DamagedPayload) return rejected("INTERNAL", cause.message);
   if (cause instanceof ViewUnavailable) return rejected("VIEW_UNAVAILABLE", cause.message, { retryAfterMs: 500 });
   return cause;
 }

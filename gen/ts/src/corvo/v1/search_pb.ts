@@ -547,7 +547,8 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
 
   /**
    * The `cursor` from the previous response, to get the next page. Jobs that are added or removed between requests do
-   * not cause other jobs to be skipped or repeated. An invalid cursor returns the first page.
+   * not cause other jobs to be skipped or repeated. An invalid cursor, or one from a search with another `sort` or
+   * `order`, is rejected with `INVALID_VALUE`.
    *
    * @generated from field: string cursor = 53;
    */
@@ -686,7 +687,7 @@ export type JobSummary = Message<"corvo.v1.JobSummary"> & {
   state: JobState;
 
   /**
-   * The job's payload, exactly as the producer sent it.
+   * The job's payload, exactly as the producer sent it. It is `null` if the payload is damaged on disk.
    *
    * @generated from field: string payload_json = 4;
    */
@@ -1223,7 +1224,8 @@ export const SearchService: GenService<{
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
    * such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
    * such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-   * reached.
+   * reached. Words match in either case and without accents. The search reads the payloads of queues that have no text
+   * index (see `SetTextIndex`).
    *
    * @generated from rpc corvo.v1.SearchService.SearchFulltext
    */

@@ -185,12 +185,6 @@ export class Archive {
     return own === useDefault ? this.defaults.keepMs[index] : own;
   }
 
-  /** Returns the position before which a queue has no valid records in a state. */
-  expiredBefore(queue: Queue, state: FinishedState): ArchivePlace {
-    const [oldest] = queue.cohorts[finishedIndex(state)];
-    return oldest === undefined ? { ...this.next } : { segment: oldest.segment, offset: oldest.startOffset };
-  }
-
   /** The size of the garbage in the segment that records are appended to. */
   get openGarbageBytes(): number {
     return this.next.offset - (this.segments.get(this.next.segment)?.liveBytes ?? 0);

@@ -32,7 +32,7 @@ export class Cohort {
   /** When the first job and the newest job finished, in Unix milliseconds. */
   firstMs = 0;
   newestMs = 0;
-  /** The lowest and highest sequence number, with which the search index finds the jobs. */
+  /** The lowest and highest sequence number of its jobs. */
   lowSeq = 0;
   highSeq = 0;
   /** The number of valid records. A cohort is removed when it has none left. */

@@ -110,6 +110,8 @@ export class Queue {
   readonly createdMs: number;
 
   paused = false;
+  /** Whether the search index should index the text of the queue's jobs. The feature `text-index` stores and sets it. */
+  hasTextIndex = false;
   /** Empty for most queues. Change it with `Queues.setGates`. */
   gates: readonly QueueGate[] = noGates;
   /** The gate that chooses the next job, if the queue has one. */

@@ -1,7 +1,7 @@
-// Lets the simulator compare two search indexes.
+// Lets tests compare two search indexes.
 
 import { createHash } from "node:crypto";
-import { type Db, fact } from "./schema.js";
+import { type Db, fact } from "../src/schema.js";
 
 /**
  * Hashes the whole search index, independently of the order of writes. Two views at the same log index have the same

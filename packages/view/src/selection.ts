@@ -1,0 +1,67 @@
+// The jobs that a bulk filter has selected. A filter that reads payloads finds them in several parts.
+
+/** The matching jobs at the time of the search. */
+export interface Selection {
+  /** The log index that the search index had reached when the search began. */
+  index: number;
+  /** The jobs' sequences, oldest first. The next two arrays have the same order. */
+  seqs: Float64Array;
+  created: Float64Array;
+  states: Uint8Array;
+  /** The number of jobs for each queue and state, the largest first. */
+  groups: [queue: string, state: number, count: number][];
+  /** Whether there are more matching jobs than these. */
+  cut: boolean;
+  /** If the search has stopped early, it continues with the jobs before this sequence. */
+  continuesBefore?: number;
+}
+
+export type SelectedRow = [seq: number, created: number, queue: number, state: number];
+
+/** Makes a selection from up to `max` rows in any order. */
+export function selectionOf(
+  index: number,
+  rows: SelectedRow[],
+  max: number,
+  queueNames: ReadonlyMap<number, string>,
+): Selection {
+  const cut = rows.length > max;
+  if (cut) rows.length = max;
+  if (rows.some((row, i) => i > 0 && row[0] < rows[i - 1][0])) rows.sort((a, b) => a[0] - b[0]);
+  const groups = new Map<number, Selection["groups"][number]>();
+  for (const [, , queue, state] of rows) {
+    const group = groups.get(queue * 16 + state);
+    if (group) group[2]++;
+    else groups.set(queue * 16 + state, [queueNames.get(queue) ?? "", state, 1]);
+  }
+  return {
+    index,
+    seqs: Float64Array.from(rows, (row) => row[0]),
+    created: Float64Array.from(rows, (row) => row[1]),
+    states: Uint8Array.from(rows, (row) => row[3]),
+    groups: largestFirst(groups.values()),
+    cut,
+  };
+}
+
+/** Joins the parts of a selection, which start with the newest jobs. */
+export function joinedSelection(parts: readonly Selection[]): Selection {
+  if (parts.length === 1) return parts[0];
+  const jobs = parts.reduce((sum, part) => sum + part.seqs.length, 0);
+  const all = { seqs: new Float64Array(jobs), created: new Float64Array(jobs), states: new Uint8Array(jobs) };
+  const groups = new Map<string, Selection["groups"][number]>();
+  let at = jobs;
+  for (const part of parts) {
+    at -= part.seqs.length;
+    for (const name of ["seqs", "created", "states"] as const) all[name].set(part[name], at);
+    for (const [queue, state, count] of part.groups) {
+      const key = `${state} ${queue}`;
+      groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0)]);
+    }
+  }
+  return { ...all, index: parts[0].index, groups: largestFirst(groups.values()), cut: parts.some(({ cut }) => cut) };
+}
+
+function largestFirst(groups: Iterable<Selection["groups"][number]>): Selection["groups"] {
+  return [...groups].sort((a, b) => b[2] - a[2]);
+}

@@ -1,0 +1,77 @@
+// Converts a row of the search index to the job summary that lists and search results show.
+
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { firstLine, formatJobId } from "@corvo/protocol";
+import { agentFacts } from "./agent.js";
+import { errorSeparator } from "./facts.js";
+import { flowMessage } from "./flow.js";
+
+/** The columns of a `SummaryRow`. */
+export const summaryColumns =
+  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, cost";
+
+export interface SummaryRow {
+  seq: number;
+  queue: number;
+  state: number;
+  priority: number;
+  attempt: number;
+  max_retries: number;
+  created: number;
+  scheduled: number | null;
+  started: number | null;
+  completed: number | null;
+  failed: number | null;
+  worker: string | null;
+  unique_key: string | null;
+  parent: string | null;
+  chain: string | null;
+  chain_step: number | null;
+  batch: string | null;
+  agent: string | null;
+  flow: string | null;
+  tags: string | null;
+  cause: string | null;
+  /** The start of the last error. */
+  error: string | null;
+  hold: string | null;
+  cost: number | null;
+}
+
+/** Returns the fields of a `JobSummary`. */
+export function summaryOf(row: SummaryRow, queue: string, payloadJson: string) {
+  return {
+    id: formatJobId(row.created, row.seq),
+    queue,
+    state: row.state as JobState,
+    payloadJson,
+    priority: row.priority,
+    attempt: row.attempt,
+    maxRetries: row.max_retries,
+    uniqueKey: row.unique_key ?? "",
+    batchId: row.batch ?? "",
+    workerId: row.worker ?? "",
+    tagsJson: row.tags ?? "",
+    parentId: row.parent ?? "",
+    chainId: row.chain ?? "",
+    chainStep: row.chain_step ?? undefined,
+    scheduledAt: timestamp(row.scheduled),
+    createdAt: timestamp(row.created),
+    startedAt: timestamp(row.started),
+    completedAt: timestamp(row.completed),
+    failedAt: timestamp(row.failed),
+    errorGroup: row.cause ?? "",
+    lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
+    holdReason: row.state === JobState.HELD ? (row.hold ?? "") : "",
+    costUsd: row.cost ?? 0,
+    agent: row.agent === null ? undefined : agentFacts(row.agent),
+    flow: row.flow === null ? undefined : flowMessage(row.flow),
+  };
+}
+
+function timestamp(ms: number | null): Timestamp | undefined {
+  if (ms === null) return undefined;
+  const seconds = Math.floor(ms / 1000);
+  return { $typeName: "google.protobuf.Timestamp", seconds: BigInt(seconds), nanos: (ms - seconds * 1000) * 1_000_000 };
+}
