@@ -13,10 +13,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Jobs iterates over all matching jobs, newest first, and loads them page by page.
+// Jobs iterates over all matching jobs, newest first, and loads them page by page. A search of payloads goes on for as
+// long as it takes.
 func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob, error] {
 	return pages(func(cursor string) ([]FoundJob, string, error) {
-		page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200})
+		page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200, AllowPartial: true})
 		return page.Jobs, page.Cursor, err
 	})
 }
@@ -38,6 +39,9 @@ type PageOptions struct {
 	Limit int
 	// Cursor is the Cursor of the previous page. Leave it empty for the first page.
 	Cursor string
+	// AllowPartial lets a search that must read many payloads stop early, instead of failing because it takes too long.
+	// The page then has Partial set, and its Cursor continues the search even if the page has no jobs.
+	AllowPartial bool
 }
 
 // Page returns one page of the jobs that match. It fails with [InvalidArgument] if the limit is out of range.
@@ -52,6 +56,7 @@ func (s *Search) Page(ctx context.Context, filter JobFilter, o PageOptions) (Fou
 		return FoundJobs{}, invalid("filter", "is not valid: "+err.Error())
 	}
 	request.Cursor, request.Limit, request.Sort = o.Cursor, check.limit("limit", o.Limit, 1000), o.Sort
+	request.AllowPartial = o.AllowPartial
 	if o.Ascending {
 		request.Order = "asc"
 	}

@@ -106,9 +106,10 @@ test("a first key that is no admin's is refused by the server, which says what t
   expect(await corvo("keys create ci --role worker")).toMatchObject({ code: 1, err: expect.stringContaining(error) });
 });
 
-test("search accepts an empty flag as Corvo 0.3 does, but says that it is ignored", async () => {
-  expect(await corvo("search --queue ''")).toMatchObject({
-    code: 0,
-    err: expect.stringContaining("--queue is ignored because it is empty"),
+test.each(["search", "list"])("%s rejects an empty flag, which would match every job", async (command) => {
+  expect(await corvo(`${command} --queue ''`)).toMatchObject({
+    code: 2,
+    out: "",
+    err: expect.stringContaining("--queue is empty, which would match every job"),
   });
 });

@@ -57,6 +57,20 @@ test("a terminal gets a page; what is left out is reported", async () => {
   expect(await corvo("search")).toMatchObject({ code: 1, err: expect.stringContaining("the same page") });
 });
 
+test("a search of payloads follows partial results, even empty ones", async () => {
+  server.onCall("POST /api/v1/jobs/search", ({ body }, response) => {
+    const { cursor = "0", allow_partial } = JSON.parse(body) as { cursor?: string; allow_partial?: boolean };
+    const at = Number(cursor);
+    const jobs = at % 2 === 1 ? [{ id: ids[at], queue: "q", state: "dead", attempt: 1, max_retries: 3 }] : [];
+    const more = at < 4 ? { partial: allow_partial, cursor: String(at + 1) } : {};
+    response.end(JSON.stringify({ jobs, total: jobs.length, total_at_least: true, has_more: at < 4, ...more }));
+  });
+  for (const tty of [false, true]) {
+    const { out, err } = await corvo("search --payload-contains x -o json", { tty });
+    expect([idsOf(JSON.parse(out)), JSON.parse(out).total, err]).toEqual([[ids[1], ids[3]], 2, ""]);
+  }
+});
+
 test("search | bulk acts on all of them, whatever the form", async () => {
   for (const form of ["", "-o json", "-o ndjson", "-o name", "--output-json"]) {
     const { out } = await corvo(`search ${form}`);

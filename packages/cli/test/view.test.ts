@@ -26,6 +26,7 @@ test("search sends every filter, and prints JSON, ids or a table", async () => {
     limit: 5,
     sort: "attempt",
     order: "asc",
+    allow_partial: true,
   });
   expect((await corvo("search --output-json")).out).toBe(`${jobA}\n${jobB}\n`);
   expect((await corvo("list")).out).toContain(`${jobA}  emails.send  dead       3/3  2026-01-01T11:00:00Z`);
@@ -151,6 +152,7 @@ test("--where: one line of conditions becomes the server's filter", async () => 
     nowMs: () => Date.parse("2026-01-02T12:00:00Z"),
   });
   expect(sent()).toEqual({
+    allow_partial: true,
     queue_prefix: "emails.",
     state: ["dead", "held"],
     tags: { tenant: "acme" },

@@ -37,6 +37,29 @@ it("a search that fails is not shown as an empty list", async () => {
   expect(await page.getByText("No matching jobs").count()).toBe(0);
 });
 
+it("a search that stops early goes on for a while, and then offers to continue", async () => {
+  const id = await server.rest.add("haystack", { payload: "needle" });
+  const { page } = await open(`${server.ui}jobs`);
+  await page.route("**/SearchJobs", (route) => {
+    const request = route.request().postDataJSON();
+    const part = Number(request.cursor ?? 0);
+    if (!request.payloadContains || !request.allowPartial) return route.continue();
+    if (part === 10) return route.continue({ postData: { ...request, cursor: "" } });
+    return route.fulfill({ json: { partial: true, hasMore: true, totalAtLeast: true, cursor: String(part + 1) } });
+  });
+  const lastAutomatic = page.waitForResponse(
+    (one) => one.url().endsWith("/SearchJobs") && one.request().postDataJSON().cursor === "7",
+  );
+  await page.getByLabel("Add a filter").fill('payload~"needle"');
+  await page.keyboard.press("Enter");
+  await lastAutomatic;
+  await page.getByText("Older jobs have not been searched yet.").waitFor();
+  expect(await page.getByText("No matching jobs").count()).toBe(0);
+  await page.getByRole("button", { name: "Keep searching" }).click();
+  await page.getByText("1 matching job.").waitFor();
+  expect(await idsOf(page)).toEqual([id]);
+});
+
 it("all pages have the same numbers as the API", async () => {
   const { page } = await open(server.ui);
   // Read for each comparison: retries of the sample jobs become due meanwhile.

@@ -31,6 +31,11 @@ export interface PageOptions extends CallOptions {
    * catch up in time.
    */
   minIndex?: number;
+  /**
+   * Lets a search that must read many payloads stop early, instead of rejecting with the reason `DEADLINE`. The page then
+   * has `partial` set, and its `cursor` continues the search even if the page has no jobs. The default is false.
+   */
+  allowPartial?: boolean;
 }
 
 /** The options of `client.search.bulk`. */
@@ -58,6 +63,7 @@ const pageNames: OptionNames<PageOptions> = {
   limit: true,
   cursor: true,
   minIndex: true,
+  allowPartial: true,
 };
 const bulkNames: OptionNames<BulkOptions> = {
   ...changeOptionNames,
@@ -72,7 +78,7 @@ export class Search extends SearchBase {
   /** Returns one page of the jobs that match the filter. */
   async page(filter: JobFilter, options: PageOptions = {}): Promise<FoundJobs> {
     checkOptions("search.page", options, pageNames);
-    const { sort, order, limit = 50, cursor, minIndex = 0 } = options;
+    const { sort, order, limit = 50, cursor, minIndex = 0, allowPartial = false } = options;
     const request = {
       ...encodeJobFilter(checkedObject("filter", filter)),
       sort: sort && checkedWord("sort", sort, ["created_at", "priority", "started_at", "completed_at", "attempt"]),
@@ -80,6 +86,7 @@ export class Search extends SearchBase {
       limit: checkedLimit("limit", limit, 1000),
       cursor,
       minIndex: BigInt(checkedInteger("minIndex", minIndex, 0)),
+      allowPartial: checkedType("allowPartial", allowPartial, "boolean"),
     };
     return decodeFoundJobs(
       await this.caller.read(options, (call) => this.caller.stub(SearchService).searchJobs(request, call)),
@@ -88,7 +95,7 @@ export class Search extends SearchBase {
 
   /**
    * Iterates over all matching jobs, newest first, and loads them page by page. `pageSize` is 1 to 1,000, and 200 by
-   * default.
+   * default. A search of payloads goes on for as long as it takes, and `timeoutMs` applies to each request.
    */
   async *jobs(
     filter: JobFilter,
@@ -98,7 +105,7 @@ export class Search extends SearchBase {
     const { pageSize = 200, ...callOptions } = options;
     let cursor = "";
     do {
-      const page = await this.page(filter, { ...callOptions, limit: pageSize, cursor });
+      const page = await this.page(filter, { ...callOptions, limit: pageSize, cursor, allowPartial: true });
       yield* page.jobs;
       cursor = page.cursor;
     } while (cursor !== "");

@@ -85,7 +85,7 @@ export const bulk: CommandSpec = {
       }
       return exitCodes.ok;
     }
-    const preview = await session.client.call("previewBulk", { action, filter });
+    const preview = await session.client.call("previewBulk", { action, filter }, waitFor(filter));
     const plan = preview.body;
     checkCount(plan, flags);
     if (session.dryRun) return printDryRun(session, action, preview);
@@ -171,11 +171,21 @@ function printDryRun(session: Session, action: string, response: ApiResponse<Pre
   session.lines([planLine(action, plan), ...groupLines(plan), "nothing was changed (dry run)"]);
 }
 
+/** A filter on payloads makes the server read all of them, which takes minutes for a backlog of many gigabytes. */
+function waitFor(filter: unknown, otherwiseMs = 0): { serverWaitMs: number } {
+  const text = filter instanceof RawJson ? filter.text : JSON.stringify(filter ?? {});
+  return { serverWaitMs: /"payload_(contains|jq)"/.test(text) ? 3_600_000 : otherwiseMs };
+}
+
 /** Sends the action and reports its outcome. `part` numbers the requests of a list that is too long for one. */
 async function execute(session: Session, request: ApiRequest<"bulk">, flags: Flags, part = 0): Promise<number> {
   const given = flagValue(flags, "requestId");
   const requestId = given && part > 0 ? `${given}/${part + 1}` : given;
-  const response = await session.client.call("bulk", { ...request, request_id: requestId }, { serverWaitMs: 60_000 });
+  const response = await session.client.call(
+    "bulk",
+    { ...request, request_id: requestId },
+    waitFor(request.filter, 60_000),
+  );
   if (session.outputJson) {
     session.indented(response.text);
     return exitCodes.ok;

@@ -4,7 +4,7 @@ import type { JobSummary } from "@corvo/gen/corvo/rest-types.js";
 import type { ApiRequest } from "../core/client.js";
 import { type CommandSpec, type FlagSpec, type Flags, flagValues } from "../core/command.js";
 import { Session } from "../core/session.js";
-import { emptyFilterFlags, filterFlags, readFilter } from "../input/filters.js";
+import { filterFlags, readFilter } from "../input/filters.js";
 import { limitFlag, type PagedListing, printPages, stringField } from "../output/pages.js";
 import { noteIfSharded } from "../output/shards.js";
 import type { Column } from "../output/table.js";
@@ -22,10 +22,13 @@ const searchFlags: readonly FlagSpec[] = [
 
 /** Says how to request the pages of a search. `onTerminal` is the number of jobs that a terminal gets by default. */
 export function searchPages(session: Session, conditions: ApiRequest<"searchJobs">, onTerminal = 50) {
+  // Reading the payloads of a large queue takes many requests.
+  const allow_partial = conditions.payload_contains || conditions.payload_jq ? true : undefined;
   return {
     rowsField: "jobs",
     pageMax: 1000,
-    call: (limit = onTerminal, cursor?: string) => session.client.call("searchJobs", { ...conditions, limit, cursor }),
+    call: (limit: number | undefined, cursor?: string, shown = 0) =>
+      session.client.call("searchJobs", { ...conditions, limit: limit ?? onTerminal - shown, cursor, allow_partial }),
     next: (response: Map<string, string>) => stringField(response, "cursor"),
   };
 }
@@ -60,11 +63,7 @@ export const search: CommandSpec = {
     const shown = session.outputJson
       ? new Session(session.io, { ...session.flags, output: "name" }, session.context)
       : session;
-    // Corvo 0.3 ignores an empty flag in a search, and its scripts must keep working.
-    const empty = emptyFilterFlags(flags);
-    for (const { label } of empty) session.note(`note: ${label} is ignored because it is empty`);
-    const given = { ...flags, ...Object.fromEntries(empty.map(({ key }) => [key, undefined])) };
-    return printPages(shown, flags, { ...(await matchingJobs(session, given)), indented: true });
+    return printPages(shown, flags, { ...(await matchingJobs(session, flags)), indented: true });
   },
 };
 

@@ -74,12 +74,11 @@ export const filterFlags: readonly FlagSpec[] = [
   ...conditionFlags.specs,
 ];
 
-/** Returns the filter flags that were given an empty value, each with its name on the command line and in `flags`. */
-export function emptyFilterFlags(flags: Flags): { label: string; key: string }[] {
+/** Returns the name of the first filter flag that was given an empty value. */
+function emptyFilterFlag(flags: Flags): string | undefined {
   return conditionFlags.specs
     .map((spec) => spec.flags.split(" ")[0])
-    .map((label) => ({ label, key: camelCase(label.slice(2)) }))
-    .filter(({ key }) => flags[key] === "" && key !== "limitKey"); // The empty key is a real key.
+    .find((label) => flags[camelCase(label.slice(2))] === "" && label !== "--limit-key"); // The empty key is a real key.
 }
 
 /** The error for a condition without a value, which usually comes from a shell variable that is not set. */
@@ -88,8 +87,8 @@ export const emptyCondition = (label: string) =>
 
 /** Builds the API's filter from the flags. Rejects values that the server would ignore. */
 export async function readFilter(session: Session, flags: Flags): Promise<Record<string, unknown>> {
-  const [empty] = emptyFilterFlags(flags);
-  if (empty) throw emptyCondition(empty.label);
+  const empty = emptyFilterFlag(flags);
+  if (empty) throw emptyCondition(empty);
   const conditions = await conditionFlags.read(session, flags);
   const tags = flagValues(flags, "tag").map(parseTag);
   if (tags.length > 0) conditions.tags = Object.fromEntries(tags);

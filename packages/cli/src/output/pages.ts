@@ -16,9 +16,9 @@ export interface PagedListing<Row> extends Listing<Row> {
   pageMax: number;
   /**
    * Requests one page. Without a limit, the server chooses the size. `from` is what `next` returned for the previous
-   * page.
+   * page, and `shown` is the number of rows so far.
    */
-  call(limit: number | undefined, from: string | undefined): Promise<ApiResponse>;
+  call(limit: number | undefined, from: string | undefined, shown?: number): Promise<ApiResponse>;
   /** Returns the position of the next page, or undefined after the last page. */
   next(response: Map<string, string>): string | undefined;
   /** The flag with which the user can continue the list at a position that `next` returned. */
@@ -49,12 +49,12 @@ export async function printPages<Row>(session: Session, flags: Flags, listing: P
   const whole = documentOf(session, listing);
   const rows = new RowPrinter<Row>(session, listing);
   let from = listing.fromFlag && flagValue(flags, listing.fromFlag.slice(2));
-  for (let count = 0, first = true; ; first = false) {
+  for (let count = 0, first = true; ; ) {
     const response = await listing.call(
       limit === undefined ? undefined : Math.min(listing.pageMax, limit - count),
       from,
+      count,
     );
-    if (first) listing.onFirstPage?.(response);
     const all = objectFields(response.text) ?? new Map<string, string>();
     const page = elements(all.get(listing.rowsField) ?? "[]") ?? [];
     count += page.length;
@@ -62,10 +62,16 @@ export async function printPages<Row>(session: Session, flags: Flags, listing: P
     if (next !== undefined && next === from)
       throw new Failure(exitCodes.failed, "the server keeps returning the same page of results");
     from = next;
-    const last = from === undefined || limit === undefined || count >= limit;
+    // The server has stopped before the page was full, possibly before its first row.
+    const isPartial = all.get("partial") === "true";
+    if (isPartial && page.length === 0) continue;
+    if (first) listing.onFirstPage?.(response);
+    const last = !isPartial && (from === undefined || limit === undefined || count >= limit);
+    if (from === undefined && all.delete("total_at_least")) all.set("total", String(count));
     if (first && last && whole !== undefined) printWhole(session, response, listing);
     else if (whole !== undefined) session.io.stdout(whole.page(page, first) + (last ? whole.end(all) : ""));
     else rows.print(page);
+    first = false;
     if (!last) continue;
     if (whole === undefined) rows.end();
     if (from !== undefined) session.note(moreNote(listing, all, count, from));

@@ -37,6 +37,7 @@ class Search(SearchBase):
         order: Literal["asc", "desc"] = "desc",
         limit: int = 50,
         cursor: str = "",
+        allow_partial: bool = False,
     ) -> FoundJobs:
         """Returns one page of the jobs that match the filter.
 
@@ -44,17 +45,20 @@ class Search(SearchBase):
             sort: `created_at` (default), `priority`, `started_at`, `completed_at` or `attempt`.
             limit: The page size, 1 to 1,000.
             cursor: The `cursor` from the previous page. Omit it for the first page.
+            allow_partial: Lets a search that must read many payloads stop early, instead of failing with `DEADLINE`.
+                The page then has `partial` set, and its `cursor` continues the search even if the page has no jobs.
         """
         request = pb.SearchJobsRequest(sort=sort, order=order, limit=whole("limit", limit, 1, 1_000), cursor=cursor)
+        request.allow_partial = allow_partial
         # The request has the conditions of a filter as its own fields, under the same numbers.
         request.MergeFromString(encode_job_filter(filter).SerializeToString())
         return decode_found_jobs(await self._connection.call(request, pb.SearchJobsResponse))
 
     async def jobs(self, filter: JobFilter = _ALL_JOBS) -> AsyncIterator[FoundJob]:  # noqa: A002
-        """Iterates over all matching jobs, newest first, and loads them page by page."""
+        """Iterates over all matching jobs, newest first, and loads them page by page, however long that takes."""
         cursor: str | None = ""
         while cursor is not None:
-            page = await self.page(filter, limit=200, cursor=cursor)
+            page = await self.page(filter, limit=200, cursor=cursor, allow_partial=True)
             for one in page.jobs:
                 yield one
             cursor = page.cursor

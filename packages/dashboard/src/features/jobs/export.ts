@@ -33,6 +33,7 @@ export function useExport(request: MessageInitShape<typeof SearchJobsRequestSche
           ...request,
           limit: pageSize,
           cursor,
+          allowPartial: true,
         });
         jobs.push(...page.jobs);
         bytes += page.jobs.reduce((sum, { payloadJson }) => sum + payloadJson.length, 0);

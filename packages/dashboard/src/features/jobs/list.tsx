@@ -43,7 +43,7 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
       <NewJobsButton found={found} />
       <Loaded query={{ ...list, data: jobs }}>
         {(rows) =>
-          rows.length === 0 ? (
+          rows.length === 0 && !list.hasNextPage ? (
             <NoJobs query={query} />
           ) : (
             <>
@@ -149,24 +149,32 @@ function NoJobs({ query }: { query: string }) {
   );
 }
 
+/** A search of many payloads stops early several times a second. After this many times, the user decides to go on. */
+const partialPagesMax = 8;
+
 /** Loads the next page when the user scrolls near the bottom of the list. */
 export function More({ list }: { list: ReturnType<typeof useJobs>["list"] }) {
   const end = useRef<HTMLDivElement>(null);
   const { hasNextPage, isFetchingNextPage, fetchNextPage, data, error } = list;
+  const pages = data?.pages ?? [];
+  const isPartial = pages.at(-1)?.partial === true;
+  const isPaused = isPartial && pages.filter(({ partial }) => partial).length % partialPagesMax === 0;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a page without rows must start the next request too
   useEffect(() => {
-    if (!hasNextPage || isFetchingNextPage || error) return;
+    if (!hasNextPage || isFetchingNextPage || isPaused || error) return;
     const watcher = new IntersectionObserver(([entry]) => entry.isIntersecting && void fetchNextPage(), {
       rootMargin: "1500px",
     });
     watcher.observe(end.current!);
     return () => watcher.disconnect();
-  }, [hasNextPage, isFetchingNextPage, fetchNextPage, error]);
-  const loaded = data?.pages.reduce((sum, page) => sum + page.jobs.length, 0) ?? 0;
+  }, [hasNextPage, isFetchingNextPage, isPaused, fetchNextPage, error, pages.length]);
+  const loaded = pages.reduce((sum, page) => sum + page.jobs.length, 0);
   return (
     <div ref={end} className="list-end">
+      {isPartial && <span role="status">Older jobs have not been searched yet. </span>}
       {hasNextPage ? (
         <Button kind="quiet" busy={isFetchingNextPage} onClick={() => void fetchNextPage()}>
-          Show more
+          {isPartial ? "Keep searching" : "Show more"}
         </Button>
       ) : (
         `End of the list (${exact(loaded)} shown)`

@@ -23,8 +23,9 @@ interface Sources {
 /** The rows of a list with their present values. */
 export function currentRows({ loaded, latest, streamed, states }: Sources): ListedJob[] {
   const found = new Map(latest?.jobs.map((job) => [job.id, job]));
-  // The latest search says nothing about jobs that are older or newer than its page.
-  const oldest = latest?.hasMore ? (msOf(latest.jobs.at(-1)?.createdAt) ?? 0) : 0;
+  // The latest search says nothing about jobs that are older or newer than its page, which is empty if the search
+  // has stopped early without a match.
+  const oldest = latest?.hasMore ? (msOf(latest.jobs.at(-1)?.createdAt) ?? Number.POSITIVE_INFINITY) : 0;
   const newest = msOf(latest?.jobs[0]?.createdAt) ?? Number.POSITIVE_INFINITY;
   return loaded.map((first) => {
     const addedMs = msOf(first.createdAt) ?? 0;

@@ -28,19 +28,20 @@ const settleMs = 200;
 export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema> | undefined, key: string) {
   const transport = useTransport();
   const [epoch, setEpoch] = useState(0);
+  const firstPage = { ...request, why: true, limit: pageSize, allowPartial: true };
   const list = useInfiniteQuery<SearchJobsResponse, Error, Pages, Key, string>({
     queryKey: ["jobs", key, epoch],
     // Of the same search: the old rows stay until the new ones are there.
     placeholderData: (old, query) => (query?.queryKey[1] === key ? old : undefined),
     queryFn: ({ pageParam, signal }) =>
-      callUnaryMethod(transport, searchJobs, { ...request, why: true, limit: pageSize, cursor: pageParam }, { signal }),
+      callUnaryMethod(transport, searchJobs, { ...firstPage, cursor: pageParam }, { signal }),
     initialPageParam: "",
     getNextPageParam: (last) => (last.hasMore ? last.cursor : undefined),
     enabled: request !== undefined,
     staleTime: Number.POSITIVE_INFINITY,
     meta: { keepsRows: true },
   });
-  const latest = useFollowed(searchJobs, request ? { ...request, why: true, limit: pageSize } : skipToken, 3000);
+  const latest = useFollowed(searchJobs, request ? firstPage : skipToken, 3000);
   const pages = list.data?.pages;
   const now = latest.isPlaceholderData ? undefined : latest.data;
   const loaded = useMemo(() => pages?.flatMap((page) => page.jobs) ?? [], [pages]);
@@ -66,8 +67,15 @@ export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema
     /** The table calls this function when it draws other rows. */
     onDrawn,
     /** About the latest search. */
-    facts: now ?? pages?.[0],
+    facts: factsOf(now ?? pages?.[0], pages ?? [], loaded.length),
   };
+}
+
+/** A search that has stopped early has counted only its own matches, and further pages have found more. */
+function factsOf(latest: SearchJobsResponse | undefined, pages: readonly SearchJobsResponse[], loaded: number) {
+  if (!latest?.partial || pages.length === 0) return latest;
+  const durationMs = pages.reduce((sum, page) => sum + page.durationMs, 0n);
+  return { total: BigInt(loaded), totalAtLeast: pages.at(-1)!.hasMore, durationMs };
 }
 
 /** Follows the jobs whose rows are drawn. Returns what a table calls to say which these are. */
