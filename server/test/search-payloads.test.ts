@@ -115,6 +115,7 @@ it("an index with changes that the log has lost is rebuilt", async () => {
   const earlier = copyOf(first.dir);
   const second = await serve({}, first.dir);
   for (let i = 0; i < 3; i++) await second.rest.add("q");
+  expect(await search(second)).toHaveLength(4);
   await second.stop();
   replaceIndex(earlier, join(first.dir, "view"));
   const third = await serve({}, earlier);

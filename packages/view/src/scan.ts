@@ -55,7 +55,9 @@ export class Scanner {
       return;
     }
     // Each condition can take long for a large payload. SQLite would move a separate `in_time()` before all of them.
-    const where = ["in_time()", ...conditions.map(({ sql }) => `CASE WHEN in_time() THEN ${sql} END`)].join(" AND ");
+    // A condition must stand after WHEN, because after THEN, SQLite evaluates both sides of AND.
+    const timed = conditions.map(({ sql }) => `CASE WHEN NOT in_time() THEN 0 WHEN ${sql} THEN 1 END`);
+    const where = ["in_time()", ...timed].join(" AND ");
     const from = "(SELECT *, CAST(@payload AS TEXT) AS payload FROM jobs WHERE seq = @seq) j";
     const test = this.db.prepare(`SELECT ${columns?.sql ?? "1"} FROM ${from} WHERE ${where}`).raw();
     const values = [...(columns?.values ?? []), ...conditions.flatMap((condition) => condition.values)];
