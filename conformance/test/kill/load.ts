@@ -152,13 +152,16 @@ async function addMany(client: CorvoClient, history: History, count: number): Pr
   await add(client, history, requestId, numbers);
 }
 
+/** Abandoned jobs must return soon. */
+const leaseSeconds = 1;
+
 /** Resolves with the number of jobs that it got. */
 export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<number> {
   const sentMs = performance.now();
   const count = 1 + Math.floor(random() * 20);
   const first = Math.floor(random() * workedQueues.length);
   const order = [...workedQueues.slice(first), ...workedQueues.slice(0, first)];
-  const jobs = await client.fetch(order, { count, leaseSeconds: 1, workerId: "w" });
+  const jobs = await client.fetch(order, { count, leaseSeconds, workerId: "w" });
   for (const job of jobs) {
     const payload = job.payload as Payload;
     history.shown(job.id, payload);
@@ -179,7 +182,8 @@ export async function workSome(client: CorvoClient, history: History, random: ()
 async function saveCheckpoints(client: CorvoClient, history: History, jobs: readonly FetchedJob[]): Promise<void> {
   if (jobs.length === 0) return;
   const beats = jobs.map(({ id, fence, payload }) => {
-    return [id, { fence, checkpoint: checkpointOf(history, (payload as Payload).n, fence) }] as const;
+    const checkpoint = checkpointOf(history, (payload as Payload).n, fence);
+    return [id, { fence, checkpoint, leaseSeconds }] as const;
   });
   const statuses = await client.heartbeat(new Map(beats));
   for (const { id, fence } of jobs)
