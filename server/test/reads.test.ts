@@ -42,6 +42,10 @@ const anonymous = "GetIdentityProvider";
 const needed: Record<string, object> = {
   BulkGetJobs: { jobIds: ["none"] },
   GetQueue: { name: "seen" },
+  ListGroups: { name: "seen" },
+  GetDemand: { queues: ["seen"] },
+  GetLimit: { name: "none" },
+  ListLimitKeys: { name: "none" },
   SearchFulltext: { q: "x" },
   CompareErrorGroup: { id: "none" },
   PreviewBulk: { action: "cancel", filter: { queue: "x" } },
