@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1b\x63orvo/internal/v1/log.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xa6\x02\n\x08LogEntry\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12!\n\x0c\x65ngine_level\x18\x02 \x01(\rR\x0b\x65ngineLevel\x12(\n\x0blog_time_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tlogTimeMs\x12\x36\n\x08\x63ommands\x18\x04 \x03(\x0b\x32\x1a.corvo.internal.v1.CommandR\x08\x63ommands\x12,\n\rclock_step_ms\x18\x05 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x63lockStepMs\x12/\n\x11\x66ree_memory_bytes\x18\x06 \x01(\x03H\x00R\x0f\x66reeMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\x08\x01\x42\x14\n\x12_free_memory_bytes\"\xcf\x01\n\x07\x43ommand\x12\x12\n\x04verb\x18\x01 \x01(\x05R\x04verb\x12\x14\n\x05\x66lags\x18\x02 \x01(\rR\x05\x66lags\x12\x1c\n\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x1c\n\tprincipal\x18\x04 \x01(\tR\tprincipal\x12!\n\x0crequest_hash\x18\x05 \x01(\x0cR\x0brequestHash\x12\x12\n\x04\x62ody\x18\x06 \x01(\x0cR\x04\x62ody\x12\x1f\n\x0bqueue_scope\x18\x07 \x01(\tR\nqueueScope:\x06\x9a\xb5\x18\x02\x08\x01\"o\n\x15ServerSettingsCommand\x12<\n\x08settings\x18\x01 \x03(\x0b\x32 .corvo.internal.v1.ServerSettingR\x08settings\x12\x18\n\x07version\x18\x02 \x01(\x04R\x07version\"\xa8\x01\n\rServerSetting\x12\x12\n\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n\x07\x63ontent\x18\x04 \x01(\x0cR\x07\x63ontent\x12\x18\n\x07\x65nabled\x18\x05 \x01(\x08R\x07\x65nabled\x12\'\n\ncreated_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\"@\n\x11LeadershipCommand\x12#\n\x08pause_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07pauseMs:\x06\x9a\xb5\x18\x02\x08\x01\"h\n\x10StateHashCommand\x12\x14\n\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n\x08hash_low\x18\x02 \x01(\rR\x07hashLow\x12\x1b\n\thash_high\x18\x03 \x01(\rR\x08hashHigh:\x06\x9a\xb5\x18\x02\x08\x01\"\x9f\x01\n\x0cPurgeCommand\x12\x30\n\x0f\x65nded_before_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\rendedBeforeMs\x12\x30\n\x0fsegment_span_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\rsegmentSpanMs\x12#\n\rdrops_deleted\x18\x03 \x01(\x08R\x0c\x64ropsDeleted:\x06\x9a\xb5\x18\x02\x08\x01\"]\n\x0bPurgeResult\x12\x1c\n\tcompleted\x18\x01 \x01(\x04R\tcompleted\x12\x12\n\x04\x64\x65\x61\x64\x18\x02 \x01(\x04R\x04\x64\x65\x61\x64\x12\x1c\n\tcancelled\x18\x03 \x01(\x04R\tcancelled\"V\n\x14ScheduleSlotsCommand\x12\x36\n\x05slots\x18\x01 \x03(\x0b\x32 .corvo.internal.v1.ScheduleSlotsR\x05slots:\x06\x9a\xb5\x18\x02\x08\x01\"-\n\x0cScheduleSlot\x12\x1d\n\x05\x61t_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs\"\x84\x02\n\rScheduleSlots\x12\x16\n\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x1a\n\x08revision\x18\x02 \x01(\rR\x08revision\x12#\n\x08\x61\x66ter_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07\x61\x66terMs\x12\x33\n\x04past\x18\x04 \x03(\x0b\x32\x1f.corvo.internal.v1.ScheduleSlotR\x04past\x12\x1d\n\npast_total\x18\x05 \x01(\rR\tpastTotal\x12#\n\x08until_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07untilMs\x12!\n\x07next_ms\x18\x07 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x06nextMs\"\xc7\x01\n\x12\x46inishedJobCommand\x12\x18\n\x07request\x18\x01 \x01(\x0cR\x07request\x12!\n\x0c\x61rchived_job\x18\x02 \x01(\x0cR\x0b\x61rchivedJob\x12\x18\n\x07segment\x18\x03 \x01(\rR\x07segment\x12\x16\n\x06offset\x18\x04 \x01(\rR\x06offset\x12:\n\x06others\x18\x05 \x03(\x0b\x32\".corvo.internal.v1.FinishedJobFactR\x06others:\x06\x9a\xb5\x18\x02\x08\x01\"\xb2\x01\n\x0f\x46inishedJobFact\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n\x05state\x18\x02 \x01(\rR\x05state\x12\'\n\ncreated_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x14\n\x05queue\x18\x04 \x01(\x0cR\x05queue\x12\x18\n\x07segment\x18\x05 \x01(\rR\x07segment\x12\x16\n\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\x08\x01*\xd5\x04\n\x0cInternalVerb\x12\x1d\n\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n\x19INTERNAL_VERB_SET_API_KEY\x10\x33\x12\x16\n\x12INTERNAL_VERB_TICK\x10@\x12\x1c\n\x18INTERNAL_VERB_LEADERSHIP\x10\x41\x12\x1c\n\x18INTERNAL_VERB_STATE_HASH\x10\x42\x12\x17\n\x13INTERNAL_VERB_PURGE\x10\x43\x12 \n\x1cINTERNAL_VERB_SCHEDULE_SLOTS\x10\x44\x12\x1c\n\x18INTERNAL_VERB_BULK_CHUNK\x10H\x12#\n\x1fINTERNAL_VERB_WEBHOOK_DELIVERED\x10L\x12\x17\n\x13INTERNAL_VERB_AUDIT\x10P\x12\x1b\n\x17INTERNAL_VERB_KEYS_USED\x10Q\x12\x1d\n\x19INTERNAL_VERB_AUTH_SECRET\x10R\x12\x1d\n\x19INTERNAL_VERB_END_SESSION\x10S\x12\x1c\n\x18INTERNAL_VERB_SET_MEMBER\x10T\x12\x1f\n\x1bINTERNAL_VERB_REMOVE_MEMBER\x10U\x12!\n\x1dINTERNAL_VERB_PLACE_NAMESPACE\x10V\x12!\n\x1dINTERNAL_VERB_SERVER_SETTINGS\x10Y\x12\x1e\n\x1aINTERNAL_VERB_PUT_DOCUMENT\x10ZB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1b\x63orvo/internal/v1/log.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\xa6\x02\n\x08LogEntry\x12\x18\n\x07version\x18\x01 \x01(\rR\x07version\x12!\n\x0c\x65ngine_level\x18\x02 \x01(\rR\x0b\x65ngineLevel\x12(\n\x0blog_time_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tlogTimeMs\x12\x36\n\x08\x63ommands\x18\x04 \x03(\x0b\x32\x1a.corvo.internal.v1.CommandR\x08\x63ommands\x12,\n\rclock_step_ms\x18\x05 \x01(\x03\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x63lockStepMs\x12/\n\x11\x66ree_memory_bytes\x18\x06 \x01(\x03H\x00R\x0f\x66reeMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\x08\x01\x42\x14\n\x12_free_memory_bytes\"\xcf\x01\n\x07\x43ommand\x12\x12\n\x04verb\x18\x01 \x01(\x05R\x04verb\x12\x14\n\x05\x66lags\x18\x02 \x01(\rR\x05\x66lags\x12\x1c\n\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x1c\n\tprincipal\x18\x04 \x01(\tR\tprincipal\x12!\n\x0crequest_hash\x18\x05 \x01(\x0cR\x0brequestHash\x12\x12\n\x04\x62ody\x18\x06 \x01(\x0cR\x04\x62ody\x12\x1f\n\x0bqueue_scope\x18\x07 \x01(\tR\nqueueScope:\x06\x9a\xb5\x18\x02\x08\x01\"o\n\x15ServerSettingsCommand\x12<\n\x08settings\x18\x01 \x03(\x0b\x32 .corvo.internal.v1.ServerSettingR\x08settings\x12\x18\n\x07version\x18\x02 \x01(\x04R\x07version\"\xa8\x01\n\rServerSetting\x12\x12\n\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n\x07\x63ontent\x18\x04 \x01(\x0cR\x07\x63ontent\x12\x18\n\x07\x65nabled\x18\x05 \x01(\x08R\x07\x65nabled\x12\'\n\ncreated_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\"@\n\x11LeadershipCommand\x12#\n\x08pause_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07pauseMs:\x06\x9a\xb5\x18\x02\x08\x01\"h\n\x10StateHashCommand\x12\x14\n\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n\x08hash_low\x18\x02 \x01(\rR\x07hashLow\x12\x1b\n\thash_high\x18\x03 \x01(\rR\x08hashHigh:\x06\x9a\xb5\x18\x02\x08\x01\"\xd4\x01\n\x0cPurgeCommand\x12\x30\n\x0f\x65nded_before_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\rendedBeforeMs\x12@\n\tretention\x18\x02 \x01(\x0b\x32\".corvo.internal.v1.ServerRetentionR\tretention\x12\x32\n\x10\x66orget_before_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0e\x66orgetBeforeMs\x12\x14\n\x05\x65rase\x18\x04 \x01(\x08R\x05\x65rase:\x06\x9a\xb5\x18\x02\x08\x01\"\xdb\x01\n\x0fServerRetention\x12+\n\x0c\x63ompleted_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x63ompletedMs\x12!\n\x07\x64\x65\x61\x64_ms\x18\x02 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x06\x64\x65\x61\x64Ms\x12+\n\x0c\x63\x61ncelled_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x0b\x63\x61ncelledMs\x12\x1b\n\tmax_bytes\x18\x04 \x01(\x04R\x08maxBytes\x12&\n\x0fshard_max_bytes\x18\x05 \x01(\x04R\rshardMaxBytes:\x06\x9a\xb5\x18\x02\x08\x01\"]\n\x0bPurgeResult\x12\x1c\n\tcompleted\x18\x01 \x01(\x04R\tcompleted\x12\x12\n\x04\x64\x65\x61\x64\x18\x02 \x01(\x04R\x04\x64\x65\x61\x64\x12\x1c\n\tcancelled\x18\x03 \x01(\x04R\tcancelled\"V\n\x14ScheduleSlotsCommand\x12\x36\n\x05slots\x18\x01 \x03(\x0b\x32 .corvo.internal.v1.ScheduleSlotsR\x05slots:\x06\x9a\xb5\x18\x02\x08\x01\"-\n\x0cScheduleSlot\x12\x1d\n\x05\x61t_ms\x18\x01 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x04\x61tMs\"\x84\x02\n\rScheduleSlots\x12\x16\n\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x1a\n\x08revision\x18\x02 \x01(\rR\x08revision\x12#\n\x08\x61\x66ter_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07\x61\x66terMs\x12\x33\n\x04past\x18\x04 \x03(\x0b\x32\x1f.corvo.internal.v1.ScheduleSlotR\x04past\x12\x1d\n\npast_total\x18\x05 \x01(\rR\tpastTotal\x12#\n\x08until_ms\x18\x06 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07untilMs\x12!\n\x07next_ms\x18\x07 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x06nextMs\"\x81\x02\n\x12\x46inishedJobCommand\x12\x18\n\x07request\x18\x01 \x01(\x0cR\x07request\x12!\n\x0c\x61rchived_job\x18\x02 \x01(\x0cR\x0b\x61rchivedJob\x12\x18\n\x07segment\x18\x03 \x01(\rR\x07segment\x12\x16\n\x06offset\x18\x04 \x01(\rR\x06offset\x12:\n\x06others\x18\x05 \x03(\x0b\x32\".corvo.internal.v1.FinishedJobFactR\x06others\x12\x38\n\x06values\x18\x06 \x03(\x0b\x32 .corvo.internal.v1.AttachedValueR\x06values:\x06\x9a\xb5\x18\x02\x08\x01\"O\n\rAttachedValue\x12\x1c\n\treference\x18\x01 \x01(\x0cR\treference\x12\x18\n\x07\x63ontent\x18\x02 \x01(\x0cR\x07\x63ontent:\x06\x9a\xb5\x18\x02\x08\x01\"\xb2\x01\n\x0f\x46inishedJobFact\x12\x10\n\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x14\n\x05state\x18\x02 \x01(\rR\x05state\x12\'\n\ncreated_ms\x18\x03 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\tcreatedMs\x12\x14\n\x05queue\x18\x04 \x01(\x0cR\x05queue\x12\x18\n\x07segment\x18\x05 \x01(\rR\x07segment\x12\x16\n\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\x08\x01*\xd5\x04\n\x0cInternalVerb\x12\x1d\n\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n\x19INTERNAL_VERB_SET_API_KEY\x10\x33\x12\x16\n\x12INTERNAL_VERB_TICK\x10@\x12\x1c\n\x18INTERNAL_VERB_LEADERSHIP\x10\x41\x12\x1c\n\x18INTERNAL_VERB_STATE_HASH\x10\x42\x12\x17\n\x13INTERNAL_VERB_PURGE\x10\x43\x12 \n\x1cINTERNAL_VERB_SCHEDULE_SLOTS\x10\x44\x12\x1c\n\x18INTERNAL_VERB_BULK_CHUNK\x10H\x12#\n\x1fINTERNAL_VERB_WEBHOOK_DELIVERED\x10L\x12\x17\n\x13INTERNAL_VERB_AUDIT\x10P\x12\x1b\n\x17INTERNAL_VERB_KEYS_USED\x10Q\x12\x1d\n\x19INTERNAL_VERB_AUTH_SECRET\x10R\x12\x1d\n\x19INTERNAL_VERB_END_SESSION\x10S\x12\x1c\n\x18INTERNAL_VERB_SET_MEMBER\x10T\x12\x1f\n\x1bINTERNAL_VERB_REMOVE_MEMBER\x10U\x12!\n\x1dINTERNAL_VERB_PLACE_NAMESPACE\x10V\x12!\n\x1dINTERNAL_VERB_SERVER_SETTINGS\x10Y\x12\x1e\n\x1aINTERNAL_VERB_PUT_DOCUMENT\x10ZB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -51,10 +51,18 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_STATEHASHCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_PURGECOMMAND'].fields_by_name['ended_before_ms']._loaded_options = None
   _globals['_PURGECOMMAND'].fields_by_name['ended_before_ms']._serialized_options = b'\212\265\030\0042\002ms'
-  _globals['_PURGECOMMAND'].fields_by_name['segment_span_ms']._loaded_options = None
-  _globals['_PURGECOMMAND'].fields_by_name['segment_span_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_PURGECOMMAND'].fields_by_name['forget_before_ms']._loaded_options = None
+  _globals['_PURGECOMMAND'].fields_by_name['forget_before_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_PURGECOMMAND']._loaded_options = None
   _globals['_PURGECOMMAND']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_SERVERRETENTION'].fields_by_name['completed_ms']._loaded_options = None
+  _globals['_SERVERRETENTION'].fields_by_name['completed_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_SERVERRETENTION'].fields_by_name['dead_ms']._loaded_options = None
+  _globals['_SERVERRETENTION'].fields_by_name['dead_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_SERVERRETENTION'].fields_by_name['cancelled_ms']._loaded_options = None
+  _globals['_SERVERRETENTION'].fields_by_name['cancelled_ms']._serialized_options = b'\212\265\030\0042\002ms'
+  _globals['_SERVERRETENTION']._loaded_options = None
+  _globals['_SERVERRETENTION']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_SCHEDULESLOTSCOMMAND']._loaded_options = None
   _globals['_SCHEDULESLOTSCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_SCHEDULESLOT'].fields_by_name['at_ms']._loaded_options = None
@@ -67,12 +75,14 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_SCHEDULESLOTS'].fields_by_name['next_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_FINISHEDJOBCOMMAND']._loaded_options = None
   _globals['_FINISHEDJOBCOMMAND']._serialized_options = b'\232\265\030\002\010\001'
+  _globals['_ATTACHEDVALUE']._loaded_options = None
+  _globals['_ATTACHEDVALUE']._serialized_options = b'\232\265\030\002\010\001'
   _globals['_FINISHEDJOBFACT'].fields_by_name['created_ms']._loaded_options = None
   _globals['_FINISHEDJOBFACT'].fields_by_name['created_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_FINISHEDJOBFACT']._loaded_options = None
   _globals['_FINISHEDJOBFACT']._serialized_options = b'\232\265\030\002\010\001'
-  _globals['_INTERNALVERB']._serialized_start=2084
-  _globals['_INTERNALVERB']._serialized_end=2681
+  _globals['_INTERNALVERB']._serialized_start=2498
+  _globals['_INTERNALVERB']._serialized_end=3095
   _globals['_LOGENTRY']._serialized_start=83
   _globals['_LOGENTRY']._serialized_end=377
   _globals['_COMMAND']._serialized_start=380
@@ -86,17 +96,21 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_STATEHASHCOMMAND']._serialized_start=939
   _globals['_STATEHASHCOMMAND']._serialized_end=1043
   _globals['_PURGECOMMAND']._serialized_start=1046
-  _globals['_PURGECOMMAND']._serialized_end=1205
-  _globals['_PURGERESULT']._serialized_start=1207
-  _globals['_PURGERESULT']._serialized_end=1300
-  _globals['_SCHEDULESLOTSCOMMAND']._serialized_start=1302
-  _globals['_SCHEDULESLOTSCOMMAND']._serialized_end=1388
-  _globals['_SCHEDULESLOT']._serialized_start=1390
-  _globals['_SCHEDULESLOT']._serialized_end=1435
-  _globals['_SCHEDULESLOTS']._serialized_start=1438
-  _globals['_SCHEDULESLOTS']._serialized_end=1698
-  _globals['_FINISHEDJOBCOMMAND']._serialized_start=1701
-  _globals['_FINISHEDJOBCOMMAND']._serialized_end=1900
-  _globals['_FINISHEDJOBFACT']._serialized_start=1903
-  _globals['_FINISHEDJOBFACT']._serialized_end=2081
+  _globals['_PURGECOMMAND']._serialized_end=1258
+  _globals['_SERVERRETENTION']._serialized_start=1261
+  _globals['_SERVERRETENTION']._serialized_end=1480
+  _globals['_PURGERESULT']._serialized_start=1482
+  _globals['_PURGERESULT']._serialized_end=1575
+  _globals['_SCHEDULESLOTSCOMMAND']._serialized_start=1577
+  _globals['_SCHEDULESLOTSCOMMAND']._serialized_end=1663
+  _globals['_SCHEDULESLOT']._serialized_start=1665
+  _globals['_SCHEDULESLOT']._serialized_end=1710
+  _globals['_SCHEDULESLOTS']._serialized_start=1713
+  _globals['_SCHEDULESLOTS']._serialized_end=1973
+  _globals['_FINISHEDJOBCOMMAND']._serialized_start=1976
+  _globals['_FINISHEDJOBCOMMAND']._serialized_end=2233
+  _globals['_ATTACHEDVALUE']._serialized_start=2235
+  _globals['_ATTACHEDVALUE']._serialized_end=2314
+  _globals['_FINISHEDJOBFACT']._serialized_start=2317
+  _globals['_FINISHEDJOBFACT']._serialized_end=2495
 # @@protoc_insertion_point(module_scope)

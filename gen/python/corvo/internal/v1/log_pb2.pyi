@@ -126,12 +126,28 @@ class StateHashCommand(_message.Message):
 class PurgeCommand(_message.Message):
     __slots__ = ()
     ENDED_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
-    SEGMENT_SPAN_MS_FIELD_NUMBER: _ClassVar[int]
-    DROPS_DELETED_FIELD_NUMBER: _ClassVar[int]
+    RETENTION_FIELD_NUMBER: _ClassVar[int]
+    FORGET_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
+    ERASE_FIELD_NUMBER: _ClassVar[int]
     ended_before_ms: int
-    segment_span_ms: int
-    drops_deleted: bool
-    def __init__(self, ended_before_ms: _Optional[int] = ..., segment_span_ms: _Optional[int] = ..., drops_deleted: _Optional[bool] = ...) -> None: ...
+    retention: ServerRetention
+    forget_before_ms: int
+    erase: bool
+    def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_before_ms: _Optional[int] = ..., erase: _Optional[bool] = ...) -> None: ...
+
+class ServerRetention(_message.Message):
+    __slots__ = ()
+    COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_MS_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_MS_FIELD_NUMBER: _ClassVar[int]
+    MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SHARD_MAX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    completed_ms: int
+    dead_ms: int
+    cancelled_ms: int
+    max_bytes: int
+    shard_max_bytes: int
+    def __init__(self, completed_ms: _Optional[int] = ..., dead_ms: _Optional[int] = ..., cancelled_ms: _Optional[int] = ..., max_bytes: _Optional[int] = ..., shard_max_bytes: _Optional[int] = ...) -> None: ...
 
 class PurgeResult(_message.Message):
     __slots__ = ()
@@ -180,12 +196,22 @@ class FinishedJobCommand(_message.Message):
     SEGMENT_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     OTHERS_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
     request: bytes
     archived_job: bytes
     segment: int
     offset: int
     others: _containers.RepeatedCompositeFieldContainer[FinishedJobFact]
-    def __init__(self, request: _Optional[bytes] = ..., archived_job: _Optional[bytes] = ..., segment: _Optional[int] = ..., offset: _Optional[int] = ..., others: _Optional[_Iterable[_Union[FinishedJobFact, _Mapping]]] = ...) -> None: ...
+    values: _containers.RepeatedCompositeFieldContainer[AttachedValue]
+    def __init__(self, request: _Optional[bytes] = ..., archived_job: _Optional[bytes] = ..., segment: _Optional[int] = ..., offset: _Optional[int] = ..., others: _Optional[_Iterable[_Union[FinishedJobFact, _Mapping]]] = ..., values: _Optional[_Iterable[_Union[AttachedValue, _Mapping]]] = ...) -> None: ...
+
+class AttachedValue(_message.Message):
+    __slots__ = ()
+    REFERENCE_FIELD_NUMBER: _ClassVar[int]
+    CONTENT_FIELD_NUMBER: _ClassVar[int]
+    reference: bytes
+    content: bytes
+    def __init__(self, reference: _Optional[bytes] = ..., content: _Optional[bytes] = ...) -> None: ...
 
 class FinishedJobFact(_message.Message):
     __slots__ = ()
