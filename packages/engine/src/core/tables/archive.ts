@@ -118,12 +118,10 @@ export class Archive {
   ): ArchivePlace {
     this.touchQueue(queue);
     const place = this.write(seq, bytes, false);
-    const cohort = this.cohortFor(queue, state, seq, endedMs);
+    const cohort = this.cohortFor(queue, state, endedMs);
     const bytesBefore = cohort.bytes;
     cohort.endOffset = this.next.offset;
     if (endedMs > cohort.newestMs) cohort.newestMs = endedMs;
-    if (seq > cohort.highSeq) cohort.highSeq = seq;
-    else if (seq < cohort.lowSeq) cohort.lowSeq = seq;
     cohort.jobs++;
     cohort.bytes += bytes.length + this.overheadBytes;
     for (let i = 0; i < values.length; i++) {
@@ -268,7 +266,7 @@ export class Archive {
   }
 
   /** Returns the cohort for the record that was just written. */
-  private cohortFor(queue: Queue, state: FinishedState, seq: number, endedMs: number): Cohort {
+  private cohortFor(queue: Queue, state: FinishedState, endedMs: number): Cohort {
     const { segment, offset } = this.place;
     const index = finishedIndex(state);
     const cohorts = queue.cohorts[index];
@@ -278,7 +276,6 @@ export class Archive {
     }
     const cohort = new Cohort(++this.lastCohortId, state, segment, offset);
     cohort.firstMs = endedMs;
-    cohort.lowSeq = seq;
     cohorts.push(cohort);
     return cohort;
   }

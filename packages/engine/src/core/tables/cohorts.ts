@@ -32,9 +32,6 @@ export class Cohort {
   /** When the first job and the newest job finished, in Unix milliseconds. */
   firstMs = 0;
   newestMs = 0;
-  /** The lowest and highest sequence number of its jobs. */
-  lowSeq = 0;
-  highSeq = 0;
   /** The number of valid records. A cohort is removed when it has none left. */
   jobs = 0;
   /** The size of the valid records and their values. */
@@ -70,15 +67,15 @@ export class Cohort {
 
   /** Returns the cohort's whole state. */
   save(): number[] {
-    const { id, state, segment, startOffset, endOffset, firstMs, newestMs, lowSeq, highSeq, jobs, bytes, marks } = this;
-    const saved = [id, state, segment, startOffset, endOffset, firstMs, newestMs, lowSeq, highSeq, jobs, bytes, marks];
+    const { id, state, segment, startOffset, endOffset, firstMs, newestMs, jobs, bytes, marks } = this;
+    const saved = [id, state, segment, startOffset, endOffset, firstMs, newestMs, jobs, bytes, marks];
     for (const [number, inValues] of this.valueBytes ?? []) saved.push(number, inValues);
     return saved;
   }
 
   static restore([id, state, segment, startOffset, ...rest]: readonly number[]): Cohort {
     const c = new Cohort(id, state as FinishedState, segment, startOffset);
-    [c.endOffset, c.firstMs, c.newestMs, c.lowSeq, c.highSeq, c.jobs, c.bytes, c.marks] = rest.splice(0, 8);
+    [c.endOffset, c.firstMs, c.newestMs, c.jobs, c.bytes, c.marks] = rest.splice(0, 6);
     for (let i = 0; i < rest.length; i += 2) (c.valueBytes ??= new Map()).set(rest[i], rest[i + 1]);
     return c;
   }
