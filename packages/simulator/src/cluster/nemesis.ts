@@ -100,10 +100,12 @@ export class Nemesis {
 
   /**
    * Sets a machine's clock. Runs with odd seeds always use the same machine, so that the majority knows the true time.
+   * Half of those runs choose the leader, because its clock is the one that can reach the log.
    */
   private setClock(any: Machine): string {
-    const [first = any] = this.wrongClocks;
-    const machine = this.cluster.world.seed % 2 === 1 ? first : any;
+    const { leader = any, world } = this.cluster;
+    const [first = world.seed % 4 === 1 ? leader : any] = this.wrongClocks;
+    const machine = world.seed % 2 === 1 ? first : any;
     this.wrongClocks.add(machine);
     machine.wallOffsetMs = this.rng.pick([-3_600_000, -500, -50, 0, 50, 500, 5000]);
     return `${machine.name} ${machine.wallOffsetMs}`;

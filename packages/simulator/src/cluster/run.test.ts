@@ -10,7 +10,7 @@ import { ClusterRun } from "./run.js";
  * The remainders of a seed choose the number of first nodes and the speed of the disks. `npm test` has each number and
  * each speed, and a proof has all combinations.
  */
-const fixedSeeds = scaled([2, 3, 4], [1, 2, 3, 4, 8, 12]);
+const fixedSeeds = scaled([3, 4, 14], [1, 2, 3, 4, 8, 12]);
 /** Clients with flow control make a run slower, so `npm test` adds them only to this run. */
 const flowSeed = 3;
 
