@@ -89,6 +89,24 @@ test("a LEADERSHIP command that the core drops is proposed again until it is app
   expect(core.proposals).toBe(4);
 });
 
+test("only a large command at the start of a turn is proposed before the turn ends", async () => {
+  const { clock, core, lead, replica } = node();
+  lead();
+  clock.endTurn();
+  const before = core.proposals;
+  const enqueue = async (payloadBytes: number): Promise<number> => {
+    const job = create(EnqueueRequestSchema, { queue: "mail", payloadJson: "1".repeat(payloadBytes) });
+    void replica.call({ ...pause("a"), verb: Verb.ENQUEUE, body: toBinary(EnqueueRequestSchema, job) });
+    await Promise.resolve();
+    return core.proposals - before;
+  };
+  expect([await enqueue(40_000), await enqueue(40_000)]).toEqual([1, 1]);
+  clock.endTurn();
+  expect(await enqueue(200)).toBe(2);
+  clock.endTurn();
+  expect(replica.pending).toBe(0);
+});
+
 test("a node that does not lead any more does not propose it again, and one that leads anew does so once", () => {
   const { clock, core, lead, replica } = node();
   core.drops = 1;

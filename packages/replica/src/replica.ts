@@ -324,7 +324,7 @@ export class Replica {
     }
     this.entry.add(command, loggedFlags(command));
     this.gathering.add(reply, command);
-    this.planFlush();
+    this.planFlush(command.body.length >= overlapBytesMin);
   }
 
   private isFull(batch: Batch, next: Command): boolean {
@@ -334,9 +334,14 @@ export class Replica {
     );
   }
 
-  private planFlush(): void {
+  /**
+   * Proposes the entry at the end of this turn. If the turn starts with a large command, that one goes ahead, so that the
+   * disk writes it while the next ones are validated. This happens once in a turn, so the event loop is never starved.
+   */
+  private planFlush(isLarge = false): void {
     if (this.flushPlanned || !this.raft || !this.mayPropose()) return;
     this.flushPlanned = true;
+    if (isLarge) queueMicrotask(() => this.flush(false));
     this.clock.soon(() => {
       this.flushPlanned = false;
       this.flush(false);

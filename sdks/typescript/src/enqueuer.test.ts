@@ -50,6 +50,22 @@ test("jobs that arrive while two frames are in flight share the next one", async
   expect(contents()).toEqual(["1", "2", "3,4,5"]);
 });
 
+test("large jobs do not wait for a free frame, and a caller's next job is sent before the next caller continues", async () => {
+  const answer = gate<undefined>();
+  const { client, frames } = setUp(() => answer.promise);
+  const payload = "x".repeat(40_000);
+  const sentBefore: number[] = [];
+  const callers = [1, 2, 3].map(async () => {
+    await client.enqueue("q", payload);
+    sentBefore.push(frames.length);
+    await client.enqueue("q", payload);
+  });
+  while (frames.length < 3) await new Promise(setImmediate);
+  answer.open(undefined);
+  await Promise.all(callers);
+  expect(sentBefore).toEqual([3, 4, 5]);
+});
+
 test("a rejected job fails alone, and one that may be retried goes in a new frame", async () => {
   const { REFUSED, SCHEDULED } = EnqueueOutcome;
   const first = {

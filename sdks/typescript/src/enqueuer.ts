@@ -1,6 +1,7 @@
 // Sends single enqueues in frames. A job goes out in the same turn of the event loop if few frames are in flight, and
 // otherwise together with the jobs that arrive until one is answered. Each caller keeps its own result, error, time limit
 // and signal.
+import { nextTick } from "node:process";
 import { setImmediate } from "node:timers"; // a test may have replaced the global one
 import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Enqueued } from "./client-options.js";
@@ -13,8 +14,10 @@ const jobsPerFrame = 64;
 const textPerFrame = 64 * 1024;
 /** With two frames, the client can prepare one while the server syncs the other. */
 const framesInFlight = 2;
-/** A full frame gains nothing by waiting, so more of them may be in flight. */
+/** A full or large frame gains nothing by waiting, so more of them may be in flight. */
 const fullFramesInFlight = 16;
+/** Serializing this much text takes about as long as the server needs for a frame, so both should work at once. */
+const largeFrameText = 32 * 1024;
 
 /** One caller's job. */
 interface Entry {
@@ -36,11 +39,19 @@ interface SharedFrame {
   callers: number;
 }
 
+function isLarge(entries: readonly Entry[]): boolean {
+  let length = 0;
+  for (const { request } of entries) length += textLengthOf(request);
+  return length >= largeFrameText;
+}
+
 export class Enqueuer {
   private waiting: Entry[] = [];
   private readonly unsettled = new Set<Entry>();
   private inFlight = 0;
   private isScheduled = false;
+  /** Resolves in the turn of the event loop in which the callers of the latest large frame get their results. */
+  private lastTurn: Promise<void> = Promise.resolve();
   /** One timer serves all time limits. It is due at the earliest one, or earlier. */
   private timer: NodeJS.Timeout | undefined;
   private timerDueMs = Number.POSITIVE_INFINITY;
@@ -98,7 +109,7 @@ export class Enqueuer {
         if (entries.length > 0 && length > textPerFrame) break;
         entries.push(waiting[end]);
       }
-      if (end === waiting.length && this.inFlight >= framesInFlight) break;
+      if (end === waiting.length && this.inFlight >= framesInFlight && !isLarge(entries)) break;
       sent = end;
       if (entries.length > 0) void this.send(entries);
     }
@@ -133,7 +144,8 @@ export class Enqueuer {
     }
 
     for (const entry of entries) entry.shared = undefined;
-    if (!(result instanceof CorvoError)) return this.deliver(entries, result);
+    if (!(result instanceof CorvoError))
+      return isLarge(entries) ? this.deliverInOwnTurn(entries, result) : this.deliver(entries, result);
     if (result.retryable || result.code === "unauthenticated" || entries.length === 1)
       return this.retryOrReject(entries, result);
     // The rejection may be due to the frame's size or to one job, so halve the frame until that job is alone.
@@ -150,6 +162,19 @@ export class Enqueuer {
     } catch (error) {
       return error as CorvoError;
     }
+  }
+
+  /**
+   * Callers often enqueue their next job as soon as they have a result, and Node writes to the socket only between two
+   * turns of the event loop. If several large frames were delivered in one turn, the server would be idle until all the
+   * next jobs are serialized, and then the client until all are stored. So each frame gets its own turn, in which its
+   * callers' next jobs are sent too.
+   */
+  private async deliverInOwnTurn(entries: readonly Entry[], response: FrameResponse): Promise<void> {
+    this.lastTurn = this.lastTurn.then(() => new Promise((resolve) => setImmediate(resolve)));
+    await this.lastTurn;
+    this.deliver(entries, response);
+    nextTick(this.flush); // A tick from a microtask runs after all microtasks.
   }
 
   private deliver(entries: readonly Entry[], { enqueueOutcomes, enqueuedJobIds, enqueueErrors }: FrameResponse): void {
