@@ -26,7 +26,7 @@ test("an integer that would be rounded is an error, and other long numbers are n
 });
 
 test("an integer that would be rounded is found at any position", () => {
-  for (let spaces = 0; spaces < 40; spaces++)
-    for (const text of ["9007199254740993", "[123456789012345,9007199254740993]"])
-      expect(() => parseExactly(" ".repeat(spaces) + text, "payload")).toThrow("integer 9007199254740993");
+  for (const text of ["N", "[123456789012345,N]", '{"a":null,"b":[{"c":"x"},{"c":[N]}]}', '{"__proto__":N}'])
+    expect(() => parseExactly(text.replace("N", "9007199254740993"), "payload")).toThrow("integer 9007199254740993");
+  expect(() => parseExactly("9".repeat(400), "payload")).toThrow("integer 999");
 });

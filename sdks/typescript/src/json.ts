@@ -48,7 +48,7 @@ export function objectText(value: unknown, field: string): string {
 /** Parses JSON that a program in another language may have written. Throws a `RangeError` if an integer would be rounded. */
 export function parseExactly(text: string, what: string): unknown {
   const value: unknown = JSON.parse(text);
-  if (!hasSixteenDigits(text)) return value;
+  if (!hasLargeNumber(value)) return value;
   // Remove escape sequences first, so that the pattern can skip each string up to its closing quote.
   for (const [token] of text.replace(/\\./g, "").matchAll(/"[^"]*"|[\d.eE+-]+/g))
     if (/^-?\d{16,}$/.test(token) && String(Number(token)) !== token)
@@ -58,15 +58,11 @@ export function parseExactly(text: string, what: string): unknown {
   return value;
 }
 
-/** Returns whether a text has 16 digits in a row. Such a run covers one of every 16 positions, so most are skipped. */
-function hasSixteenDigits(text: string): boolean {
-  for (let last = 15; last < text.length; ) {
-    let at = last;
-    while (at > last - 16 && isDigit(text.charCodeAt(at))) at--;
-    if (at === last - 16) return true;
-    last = at + 16;
-  }
+/** Returns whether a parsed value has a number of 16 digits or more. This is much faster than searching its text. */
+function hasLargeNumber(value: unknown): boolean {
+  if (typeof value === "number") return Math.abs(value) >= 1e15;
+  if (typeof value !== "object" || value === null) return false;
+  if (Array.isArray(value)) return value.some(hasLargeNumber);
+  for (const name in value) if (hasLargeNumber((value as Record<string, unknown>)[name])) return true;
   return false;
 }
-
-const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
