@@ -29,6 +29,8 @@ const lastResultsMs = 2_000;
 const reportsMax = 2_000;
 /** Handlers that never await would starve the event loop, so the worker yields to it after this time. */
 const turnMsMax = 10;
+/** Parsing a few payloads of this length takes as long as a round trip to the server. */
+const largePayloadText = 32 * 1024;
 
 const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
@@ -86,6 +88,14 @@ export class Deliveries {
     return Math.max(0, this.worker.options.concurrency - this.running - this.waiting.length);
   }
 
+  /**
+   * Whether the next job has a large payload. Only the loop starts such a job, after it has sent its frame. The server then
+   * prepares the next jobs while this process parses the current ones.
+   */
+  get isNextLarge(): boolean {
+    return this.waiting.length > 0 && this.waiting[0].job.payloadJson.length >= largePayloadText;
+  }
+
   /** Returns how many jobs may be fetched now. */
   room(): number {
     if (this.reports >= reportsMax) return 0;
@@ -110,10 +120,11 @@ export class Deliveries {
       this.prefetch.suspend(nowMs);
       this.waiting.unshift(...urgent);
     }
-    this.startWaiting();
+    const mustNotWait = (one: Delivery) => one.job.attempt >= one.job.maxAttempts || urgent.includes(one);
+    if (this.isNextLarge && !this.waiting.some(mustNotWait)) this.loop.wake();
+    else this.startWaiting();
     if (this.isStopping) return this.releaseWaiting();
     // The server sends these jobs only for free slots, but a second fetch may have taken those meanwhile.
-    const mustNotWait = (one: Delivery) => one.job.attempt >= one.job.maxAttempts || urgent.includes(one);
     if (this.waiting.some(mustNotWait)) this.releaseWaiting(mustNotWait);
     this.watchWaiting();
   }
@@ -194,7 +205,7 @@ export class Deliveries {
     if (delivery.timer) clearTimeout(delivery.timer);
     if (!delivery.hasSlot) return this.worker.counters.set("stuck", --this.stuck);
     this.freeSlot(delivery, verdict);
-    if (nowMs - this.turnStartMs < turnMsMax) this.fillSlots(nowMs);
+    if (nowMs - this.turnStartMs < turnMsMax && !this.isNextLarge) this.fillSlots(nowMs);
   }
 
   /** `verdict` is undefined if the handler is stuck. */

@@ -57,6 +57,25 @@ test("during a backlog one frame acknowledges and fetches, and only a frame with
   );
 });
 
+test("jobs with large payloads start after the next fetch was sent, so that the server works meanwhile", async () => {
+  const large = (n: number) => leased(n, { payloadJson: JSON.stringify("x".repeat(40_000)) });
+  const { server, frames, released } = granting([large(1), large(2)], [large(3)], [large(4)]);
+  const { worker, events } = make(server, { concurrency: 1, prefetch: 1 });
+  const fetchesBefore: number[] = [];
+  worker.handle("q", () => void fetchesBefore.push(frames.filter(({ fetchCount }) => fetchCount > 0).length));
+  await during(worker, () => events.until("acked", 4));
+  expect(fetchesBefore).toEqual([1, 2, 3, 4]);
+  expect(released).toEqual([]);
+});
+
+test("a job with a large payload that must start now is not held back", async () => {
+  const { server, released } = granting([leased(1, { payloadJson: `"${"x".repeat(40_000)}"`, startNow: true })]);
+  const { worker, events } = make(server, { concurrency: 1 });
+  worker.handle("q", () => {});
+  await during(worker, () => events.until("acked"));
+  expect(released).toEqual([]);
+});
+
 test("jobs that wait behind a slow handler are released, the last one first", async () => {
   const { server, released } = granting([leased(1), leased(2), leased(3)]);
   const { worker, events } = make(server, { concurrency: 1 });

@@ -134,8 +134,11 @@ export class WorkLoop {
     if (this.state === "new" || this.state === "ended") return;
     if (this.worker.client.closed)
       this.stop(cancelled(new Error("The client was closed while its worker was running. Stop the worker first.")));
-    this.deliveries.startWaiting();
-    if (!this.isAcking && this.acks.length > 0) {
+    const sendsAcks = !this.isAcking && this.acks.length > 0;
+    // Node writes the frame to the socket only after this turn.
+    if (this.deliveries.isNextLarge && sendsAcks) this.wake();
+    else this.deliveries.startWaiting();
+    if (sendsAcks) {
       const acks = this.takeAcks();
       this.isAcking = true;
       // A fetch in the same frame would always take the units that these jobs free, and starve other queues of their limits.
