@@ -3,7 +3,7 @@
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { ReplayJobRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelJobRequestSchema, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { parseJobId, Verb } from "@corvo/protocol";
 import { expect, test, vi } from "vitest";
@@ -61,6 +61,19 @@ test("a client that sends the reference to another job's value gets its own byte
   client.send(Verb.ACK, pb.AckRequestSchema, { jobId, resultJson: forged, checkpointJson: forged });
   const { payload, checkpoint, result, failures } = client.job(jobId)!;
   expect([...[payload, checkpoint, result].map(text), failures[0].backtrace]).toEqual(Array(4).fill(forged));
+});
+
+test("a revision cannot put a forged reference into a job that collects", () => {
+  const client = new Client();
+  client.add({ queue: "secrets", payloadJson: large("s") });
+  const forged = text(encodeReference([...client.engine.liveValues()][0].reference));
+  const sequence = { key: "k", mode: SequenceMode.COLLECT, size: 2 };
+  const jobId = client.add({ payloadJson: "[1]", flow: { sequence } });
+  client.onJob(Verb.HOLD, jobId);
+  client.send(Verb.REJECT, RejectJobRequestSchema, { jobId, revise: true, payloadJson: forged });
+  expect(client.fetch()).toMatchObject([{ payloadJson: forged }]);
+  client.onJob(Verb.DELETE, jobId);
+  expect(client.values).toEqual([large("s").length]);
 });
 
 test.each([

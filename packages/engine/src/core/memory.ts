@@ -7,7 +7,7 @@ import { always } from "./hooks.js";
 import type { State } from "./state.js";
 import { TextKind } from "./tables/arena.js";
 import { replaceField } from "./tables/bytes.js";
-import { keepsPayloadInline, referencesOfTexts, releaseUnused, storeValue } from "./values.js";
+import { keepsPayloadInline, referencesOfTexts, releaseUnused, resemblesReference, storeValue } from "./values.js";
 
 /** The memory of a job's row, including its entries in indexes and timers. */
 const rowBytes = 160;
@@ -34,7 +34,8 @@ export function replaceRequest(s: State, row: number, request: Uint8Array): void
 /** Gives an unfinished job a payload from a request. The caller must have called `touch` on the row. */
 export function replacePayload(s: State, row: number, payload: Uint8Array): void {
   const before = referencesOfTexts(s, row);
-  const stored = keepsPayloadInline(s, row) ? payload : storeValue(s, row, payload);
+  const staysInline = keepsPayloadInline(s, row) && !resemblesReference(payload, 0, payload.length);
+  const stored = staysInline ? payload : storeValue(s, row, payload);
   replaceRequest(s, row, replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.payloadJson, stored));
   releaseUnused(s, row, before);
 }
