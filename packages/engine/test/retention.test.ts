@@ -123,6 +123,48 @@ test("a limit in bytes deletes the oldest finished jobs, of one queue or of all"
   expect(server.exist(other, pending, ...ids.slice(-3))).toEqual([false, true, false, true, true]);
 });
 
+test("the server's limit in bytes deletes jobs of the namespaces that use the most", async () => {
+  const server = new Server();
+  server.keepLog = true;
+  const limit = { maxBytes: 10_000n, shardMaxBytes: 10_000n };
+  const payload = JSON.stringify("x".repeat(400));
+  const finish = (queue: string, count: number) =>
+    Array.from({ length: count }, () => server.cancelled(queue, payload));
+  server.add("q");
+  server.expire(0, limit);
+  const modest = finish("modest::q", 2);
+  finish("q", 20);
+  for (const queue of ["flood::a", "flood::b"]) finish(queue, 30);
+  server.expire(0, limit);
+  expect(server.exist(...modest)).toEqual([true, true]);
+  const kept = Object.fromEntries(server.engine.queues().map(({ name, cancelled }) => [name, cancelled]));
+  expect(kept).toEqual({ "modest::q": 2, q: 10, "flood::a": 0, "flood::b": 9 });
+  expect(server.engine.archiveUsage.finishedBytes).toBeLessThanOrEqual(10_000);
+  expect(await server.differsAfterRestart()).toBeUndefined();
+});
+
+test("a limit in bytes that could not be returned exactly is rejected", () => {
+  const server = new Server();
+  expect(() => server.setRetention({ name: "q", maxBytes: 2n ** 63n - 1n })).toThrow(/max_bytes.*send 0/);
+  expect(server.engine.queues()).toEqual([]);
+});
+
+test("the old record of a job stays invalid when an earlier cohort could grow past it", () => {
+  const server = new Server();
+  server.setRetention({ name: "q", completedMs: 0n, cancelledMs: BigInt(10 * hourMs) });
+  const [older, moved] = [server.cancelled("q"), server.cancelled("other")];
+  server.nowMs += hourMs / 2;
+  const jobId = server.cancelled("q");
+  const { seq40: seq } = parseJobId(jobId)!;
+  const old = server.archive.records.get(seq)!;
+  server.complete("q", server.act(Verb.RETRY, jobId));
+  server.send(Verb.MOVE, MoveJobRequestSchema, { jobId: moved, queue: "q" });
+  server.expire(1);
+  server.archive.records.set(seq, old); // Compaction has erased the new record.
+  expect(server.exist(older, moved, jobId)).toEqual([true, true, false]);
+  expect(() => server.act(Verb.DELETE, jobId)).toThrow(/not found/);
+});
+
 test("segments, marks and tombstones go although an older job stays", () => {
   const server = new Server({ archiveSegmentBytesMax: 1000 });
   server.setRetention({ name: "kept", cancelledMs: BigInt(1000 * hourMs) });

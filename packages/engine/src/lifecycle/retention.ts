@@ -29,6 +29,12 @@ export const retentionCommands = [
     const durations = [completedMs, deadMs, cancelledMs];
     if ([...durations, maxBytes].every((setting) => setting === undefined))
       return refuse("REQUIRED", "Set at least one of completed_ms, dead_ms, cancelled_ms and max_bytes.");
+    if (maxBytes !== undefined && maxBytes > Number.MAX_SAFE_INTEGER)
+      return refuse(
+        "INVALID_VALUE",
+        `Invalid max_bytes ${maxBytes}: the maximum is ${Number.MAX_SAFE_INTEGER}. To remove the limit, send 0.`,
+        { field: "max_bytes" },
+      );
     const queue = getOrCreateQueue(s, name);
     if (isRefusal(queue)) return queue;
     const before = queue.retention;
@@ -93,8 +99,7 @@ function purge(s: State, request: PurgeCommand): number[] {
     expire(s, deletion);
     for (const queue of s.queues.bySerial.values())
       if (queue.retention.maxBytes > 0) deletion.freeBytes([queue], queue.finishedBytes - queue.retention.maxBytes);
-    if (shardMaxBytes > 0)
-      deletion.freeBytes(s.queues.bySerial.values(), archive.finishedBytes - Number(shardMaxBytes));
+    if (shardMaxBytes > 0) enforceShardLimit(s, deletion, Number(shardMaxBytes));
   }
   forgetBefore(s, Math.max(endedBeforeMs, Number(request.forgetBeforeMs)));
   releaseSegments(s, request.erase);
@@ -105,6 +110,31 @@ function purge(s: State, request: PurgeCommand): number[] {
   }
   deletion.report(endedBeforeMs);
   return deletion.counts;
+}
+
+/**
+ * Deletes finished jobs until they fit into `maxBytes`. Each namespace may use an equal share, and those that need more
+ * divide what the others leave free. A namespace within its share therefore never loses jobs to another.
+ */
+function enforceShardLimit(s: State, deletion: Deletion, maxBytes: number): void {
+  if (s.archive.finishedBytes <= maxBytes) return;
+  const namespaces = new Map<number, { queues: Queue[]; bytes: number }>();
+  for (const queue of s.queues.bySerial.values()) {
+    const usage = namespaces.get(queue.namespace) ?? { queues: [], bytes: 0 };
+    usage.queues.push(queue);
+    usage.bytes += queue.finishedBytes;
+    namespaces.set(queue.namespace, usage);
+  }
+  let free = maxBytes;
+  let sharing = namespaces.size;
+  for (const { queues, bytes } of [...namespaces.values()].sort((a, b) => a.bytes - b.bytes)) {
+    const share = Math.floor(free / sharing);
+    if (bytes > share) deletion.freeBytes(queues, bytes - share);
+    else {
+      free -= bytes;
+      sharing--;
+    }
+  }
 }
 
 /** Seals the open segment if that lets the nodes reclaim its garbage, and drops the segments that were pinned so far. */

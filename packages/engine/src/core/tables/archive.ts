@@ -163,7 +163,11 @@ export class Archive {
       this.markedCohorts.delete(cohort.id);
       cohort.jobs = 0;
     }
-    for (const [i, list] of queue.cohorts.entries()) queue.cohorts[i] = list.filter(({ jobs }) => jobs > 0);
+    for (const [i, list] of queue.cohorts.entries()) {
+      queue.cohorts[i] = list.filter(({ jobs }) => jobs > 0);
+      // If an earlier cohort grew past the records of a removed one, they would be valid again.
+      if (list.at(-1)?.jobs === 0) queue.cohorts[i].at(-1)?.close();
+    }
   }
 
   /** Call this when a mark or a tombstone refers to a cohort. The cohort's queue must have been touched. */

@@ -29,7 +29,7 @@ export const noRetentionSettings: RetentionSettings = { keepMs: finishedStates.m
  */
 export class Cohort {
   endOffset = 0;
-  /** When the first job and the newest job finished, in Unix milliseconds. */
+  /** When the first job and the newest job finished, in Unix milliseconds. `close` moves `firstMs` back. */
   firstMs = 0;
   newestMs = 0;
   /** The number of valid records. A cohort is removed when it has none left. */
@@ -48,6 +48,11 @@ export class Cohort {
     readonly segment: number,
     readonly startOffset: number,
   ) {}
+
+  /** Makes the cohort too old to take any more jobs. */
+  close(): void {
+    this.firstMs = Number.NEGATIVE_INFINITY;
+  }
 
   /** Adds `bytes`, which can be negative, to the values in a segment. */
   countValue(segment: number, bytes: number): void {
