@@ -19,6 +19,7 @@ export interface CompactorParts extends HistoryParts {
   /** Reads the clock of the log's timestamps. */
   nowMs: () => number;
   diskPressure: () => boolean;
+  hasCaughtUp: () => boolean;
 }
 
 export interface CompactorOptions {
@@ -129,8 +130,10 @@ export class Compactor {
   }
 
   private async pass(options: CompactorOptions): Promise<void> {
-    const { clock, diskPressure } = this.parts;
+    const { clock, diskPressure, hasCaughtUp } = this.parts;
     await this.attempt(() => this.dropOrphans());
+    // An older state can look for a retried job's erased record, and then take the job's values for garbage.
+    if (!hasCaughtUp()) return;
     await this.attempt(() => this.compactSparseSegments());
     // A full disk has no room for a new log segment and two snapshots.
     if (diskPressure() || clock.monotonicMs() < this.retryAtMs) return;

@@ -15,6 +15,7 @@ import {
   type SnapshotStore,
   type StoredSnapshot,
 } from "@corvo/storage";
+import { watchCatchingUp } from "./caught-up.js";
 import { Compactor } from "./compactor.js";
 import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
@@ -75,6 +76,8 @@ export interface OpenedReplica {
   snapshotter: Snapshotter;
   /** It does nothing until you start it. */
   compactor: Compactor;
+  /** See `watchCatchingUp`. */
+  hasCaughtUp(): boolean;
   /** The snapshot that the state was restored from. */
   restoredFrom: StoredSnapshot | undefined;
   /**
@@ -160,7 +163,9 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   });
   const nowMs = () => (options.logClock ?? clock).nowMs();
   const { diskPressure } = options;
-  compactor = new Compactor({ replica, raft, log, archive, snapshots, snapshotter, clock, nowMs, diskPressure });
+  const hasCaughtUp = watchCatchingUp(raft, replica);
+  const history = { replica, raft, log, snapshots, snapshotter, clock };
+  compactor = new Compactor({ ...history, archive, nowMs, diskPressure, hasCaughtUp });
   failpoint("start-after-replay");
   const stop = async (): Promise<void> => {
     await Promise.all([compactor.stop(), replica.drain()]);
@@ -174,6 +179,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     raft,
     snapshotter,
     compactor,
+    hasCaughtUp,
     restoredFrom,
     stop,
     offerSnapshot: (wanted, archiveEnd) => offerSnapshot(source, wanted, archiveEnd),

@@ -13,18 +13,18 @@ test("a segment is lost if it is too short for the values in use, but not if the
   expect(lostJobs(state, emptyArchive)).toBeUndefined();
 });
 
-test("dropped segments are missed only by a state that has heard of the leader", async () => {
-  const engine = { appliedTerm: 2, archiveEnd: { segment: 1, offset: 0 }, archiveSegments: [{ number: 1, jobs: 2 }] };
-  const raft = { leaderId: 1, term: 3, appliedIndex: 5, commitIndex: 5 };
+test("dropped segments are missed only by a state that has caught up with the leader", async () => {
+  const engine = { archiveEnd: { segment: 1, offset: 0 }, archiveSegments: [{ number: 1, jobs: 2 }] };
+  let hasCaughtUp = false;
   const archive = { ...emptyArchive, async *records() {} };
   const damaged = vi.fn();
   const clock = new ManualClock();
-  const given = [archive, { replica: { engine }, raft }, damaged, clock] as unknown;
+  const given = [archive, { replica: { engine }, hasCaughtUp: () => hasCaughtUp }, damaged, clock] as unknown;
   const check = new ArchiveCheck(...(given as ConstructorParameters<typeof ArchiveCheck>));
   clock.advance(100);
   await clock.whenTimerIsSet(100);
   expect(damaged).not.toHaveBeenCalled();
-  engine.appliedTerm = 3;
+  hasCaughtUp = true;
   clock.advance(100);
   await clock.whenTimerIsSet(2000);
   expect(damaged).toHaveBeenCalledOnce();
@@ -32,15 +32,14 @@ test("dropped segments are missed only by a state that has heard of the leader",
 });
 
 test("a check that meets a full disk is repeated soon, and daily once it has succeeded", async () => {
-  const engine = { appliedTerm: 1, archiveSegments: [] };
-  const raft = { leaderId: 1, term: 1, appliedIndex: 5, commitIndex: 5 };
+  const opened = { replica: { engine: { archiveSegments: [] } }, hasCaughtUp: () => true };
   const records = vi
     .fn(() => [])
     .mockImplementationOnce(() => {
       throw new DiskFull();
     });
   const clock = new ManualClock();
-  const given = [{ ...emptyArchive, records }, { replica: { engine }, raft }, vi.fn(), clock] as unknown;
+  const given = [{ ...emptyArchive, records }, opened, vi.fn(), clock] as unknown;
   const check = new ArchiveCheck(...(given as ConstructorParameters<typeof ArchiveCheck>));
   clock.advance(2000);
   await clock.whenTimerIsSet(2000);

@@ -20,7 +20,7 @@ export class ArchiveCheck {
 
   constructor(
     private readonly archive: Archive,
-    private readonly opened: Pick<OpenedReplica, "replica" | "raft">,
+    private readonly opened: Pick<OpenedReplica, "replica" | "hasCaughtUp">,
     private readonly onDamage: (cause: Error) => void,
     private readonly clock: Clock,
   ) {
@@ -35,7 +35,8 @@ export class ArchiveCheck {
     const { signal } = this.ended;
     try {
       for (let waitMs = firstMs; ; ) {
-        while (!this.isLevel) await sleepOrAbort(this.clock, pauseMs, signal);
+        // Until then, the state may list segments that have since been deleted.
+        while (!this.opened.hasCaughtUp()) await sleepOrAbort(this.clock, pauseMs, signal);
         const lost = lostJobs(this.opened.replica.engine, this.archive); // at once: they would not be found
         if (lost !== undefined) this.onDamage(lost);
         await sleepOrAbort(this.clock, waitMs, signal);
@@ -49,15 +50,6 @@ export class ArchiveCheck {
     } catch {
       // It was stopped, or the archive was closed.
     }
-  }
-
-  /**
-   * Reports whether this node has applied an entry of the current leader and everything committed. Until then, its
-   * state may list segments that have since been deleted.
-   */
-  private get isLevel(): boolean {
-    const { raft, replica } = this.opened;
-    return raft.leaderId !== 0 && replica.engine.appliedTerm === raft.term && raft.appliedIndex >= raft.commitIndex;
   }
 
   private async readAll(signal: AbortSignal): Promise<void> {

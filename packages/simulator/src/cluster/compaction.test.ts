@@ -118,3 +118,27 @@ async function run(seed: number): Promise<void> {
 
 test("every node erases deleted and expired jobs from its files, and keeps all other jobs", () =>
   forEachSeed([1, 2], 1, run));
+
+test("a restarted node compacts nothing until it has applied everything that the leader had committed", async () => {
+  const cluster = new Cluster({ seed: 1, core, founders: 3, eraseWithinMs, coreEntriesKept: 1000 });
+  const { world, links } = cluster;
+  await cluster.form(3);
+  const client = new Client(cluster);
+  const leader = await cluster.serving();
+  const follower = cluster.machines.find((machine) => machine !== leader)!;
+  while (client.deleted.size === 0) await world.await(client.step());
+  const erasures = () => follower.process!.opened.compactor.counters.erasures;
+  await cluster.until(() => erasures() > 0, "the follower has erased the job");
+  await world.await(follower.stop());
+  await world.await(client.step());
+
+  links.isolate(follower.name);
+  await world.await(follower.start());
+  await world.run(() => false, eraseWithinMs);
+  expect(erasures()).toBe(0);
+  const { commitIndex } = leader.process!.opened.raft;
+  links.heal();
+  await cluster.until(() => follower.process!.opened.hasCaughtUp(), "the follower has caught up");
+  expect(follower.engine!.appliedIndex).toBeGreaterThanOrEqual(commitIndex);
+  await cluster.until(() => erasures() > 0, "the follower compacts again");
+});
