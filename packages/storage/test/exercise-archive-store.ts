@@ -115,7 +115,7 @@ export function sampleJob(seq: number, bytesMax = 300): Uint8Array {
   return sampleBytes(seededRandom(seq)() % bytesMax, seq);
 }
 
-export function sampleValue(seq: number, bytesMax: number): Uint8Array {
+function sampleValue(seq: number, bytesMax: number): Uint8Array {
   return sampleBytes(1024 + (seededRandom(seq)() % (bytesMax - 1024)), seq + 1_000_000);
 }
 

@@ -4,7 +4,7 @@
  * V8 needs linear time for parts of this length. For longer ones, such as `aaa…b…aaa` in `aaa…aaa`, its time grows with
  * the product of both lengths: seconds for one payload.
  */
-export const quickCharsMax = 250;
+const quickCharsMax = 250;
 
 /** Whether a text contains another one, like `text.includes(part)`, in linear time. */
 export function includes(text: string, part: string): boolean {

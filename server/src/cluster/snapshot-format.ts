@@ -25,7 +25,7 @@ const partBytesMax = 64 * 1024 * 1024;
 const groupBytes = 256 * 1024;
 
 /** The stream is not a complete copy. */
-export class InvalidSnapshot extends Error {
+class InvalidSnapshot extends Error {
   override name = "InvalidSnapshot";
 }
 

@@ -39,7 +39,7 @@ export interface ValueReader {
 }
 
 /** Returns where the value of a reference is. */
-export function rangeOf(buf: Uint8Array, start = 0): ValueRange {
+function rangeOf(buf: Uint8Array, start = 0): ValueRange {
   const { segment, offset, length } = parseReference(buf, start);
   return { place: { segment, offset }, length };
 }

@@ -87,7 +87,7 @@ export function tombstonePath({ directory }: ArchiveLocation, number: number): s
   return `${directory}/${archiveSegmentName(number).replace(".seg", ".dropped")}`;
 }
 
-export async function listTombstones(disk: Disk, { directory }: ArchiveLocation): Promise<number[]> {
+async function listTombstones(disk: Disk, { directory }: ArchiveLocation): Promise<number[]> {
   const names = (await disk.list(directory)).filter((name) => /^\d{10}\.dropped$/.test(name));
   return names.map((name) => Number(name.slice(0, 10)));
 }
