@@ -88,10 +88,11 @@ it.skipIf(!possible)(
     mountDisk(join(snapshots, "archive"), 68 * 1024); // finished jobs still have room
     const { server, rest } = await start(dir);
     const ids: string[] = [];
-    for (let i = 0; i < 4; i++) ids.push(...(await add(rest, 100, "x".repeat(2000))));
+    const payload = "x".repeat(1000); // a payload of 1 KiB or more would be in the archive, and not in the snapshot
+    for (let i = 0; i < 8; i++) ids.push(...(await add(rest, 100, payload)));
     // A snapshot is due when the log is larger than the state: jobs are added and deleted.
     const churn = async (one: Rest): Promise<void> => {
-      const job_ids = await add(one, 100, "x".repeat(2000));
+      const job_ids = await add(one, 100, payload);
       expect((await one.post("jobs/bulk", { action: "delete", job_ids })).json.affected).toBe(100);
     };
     const told = (): boolean =>
