@@ -23,8 +23,8 @@ export class Bed {
    * Starts a single server, or a cluster if `nodes` is more than 1. With one shard, the cases run in the namespace
    * `default`. With several, they run in another namespace, which is stored in the last shard.
    */
-  static async start({ nodes, shards }: { nodes: number; shards: number }): Promise<Bed> {
-    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create(shards))));
+  static async start({ nodes, shards, flags }: { nodes: number; shards: number; flags?: string[] }): Promise<Bed> {
+    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create(shards, flags))));
     try {
       await (bed.cluster ?? bed.servers[0]).start();
       await bed.setKey({ name: "runner", key: runnerKey, role: "admin", namespace: "default" });

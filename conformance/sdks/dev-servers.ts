@@ -22,11 +22,14 @@ export class DevServer {
   /** Of its next start. */
   flags = ["--bind", "127.0.0.1:0"];
 
-  private constructor(readonly shards: number) {}
+  private constructor(
+    readonly shards: number,
+    private readonly fixedFlags: readonly string[],
+  ) {}
 
   /** Returns a server whose proxy listens, but whose process has not been started. */
-  static async create(shards: number): Promise<DevServer> {
-    const server = new DevServer(shards);
+  static async create(shards: number, fixedFlags: readonly string[] = []): Promise<DevServer> {
+    const server = new DevServer(shards, fixedFlags);
     server.net = await FaultyProxy.listen(() => server.port);
     return server;
   }
@@ -38,7 +41,7 @@ export class DevServer {
   async start(): Promise<void> {
     const args = [corvo, "dev", "--virtual-clock", "-o", "json", "--raft-shards", String(this.shards), ...this.flags];
     const env = { ...process.env, ...smallFilesEnv };
-    const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(process.execPath, [...args, ...this.fixedFlags], { env, stdio: ["ignore", "pipe", "inherit"] });
     this.child = child;
     const line = await new Promise<string>((resolve, reject) => {
       createInterface({ input: child.stdout }).once("line", resolve);

@@ -2,7 +2,8 @@
 export function onLines(stream: NodeJS.ReadableStream, receive: (line: string) => void): void {
   let unfinished = "";
   stream.setEncoding("utf8").on("data", (text: string) => {
-    const lines = (unfinished + text).split("\n");
+    const lines = text.split("\n");
+    lines[0] = unfinished + lines[0];
     unfinished = lines.pop()!;
     for (const line of lines) receive(line);
   });
