@@ -54,13 +54,18 @@ async function term(): Promise<unknown> {
 
 const protocols = scaled(["grpc h2", "rest http/1.1"], protocolNames());
 
-test.each([...sdkNames(), ...protocols])("%s sends and receives a large payload", async (driver) => {
-  const before = await term();
-  const { passed, wrong } = await playCases(bed, driver, [protocols.includes(driver) ? withCalls : withWorker]);
-  expect(wrong.map(({ why }) => why.slice(0, 500))).toEqual([]);
-  expect(passed).toBe(1);
-  expect(await term()).toBe(before);
-});
+// The time includes building the driver.
+test.each([...sdkNames(), ...protocols])(
+  "%s sends and receives a large payload",
+  { timeout: 600_000 },
+  async (driver) => {
+    const before = await term();
+    const { passed, wrong } = await playCases(bed, driver, [protocols.includes(driver) ? withCalls : withWorker]);
+    expect(wrong.map(({ why }) => why.slice(0, 500))).toEqual([]);
+    expect(passed).toBe(1);
+    expect(await term()).toBe(before);
+  },
+);
 
 test("large payloads that arrive together get a log entry each, so other callers wait for at most one", async () => {
   const leader = bed.isCluster ? (await bed.roles()).leader : bed.servers[0];
