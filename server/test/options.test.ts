@@ -217,6 +217,7 @@ describe("a wrong value is named with its flag", () => {
     ["shutdown-timeout", "-1s", /shutdown-timeout/],
     ["max-payload-size", "1 potato", /not a size like 262144, 256KiB or 4GiB/],
     ["max-payload-size", "16MiB", /must be at most 16000000 bytes, but is 16MiB/],
+    ["max-memory", "6MiB", /6291456 bytes is too little.*use at least 12MiB/],
     ["log-segment-size", "1", /at least 65536/],
   ];
 
@@ -239,6 +240,11 @@ describe("a wrong value is named with its flag", () => {
     expect(complaint({ ...four, "raft-bind": ":9000", bind: ":9003" })).toContain("9000 to 9003, but --bind uses one");
     resolve({ ...four, "raft-bind": ":9000", bind: ":9004" });
     resolve({ ...four, bind: ":9003" }); // without other nodes they do not open
+  });
+
+  it("the memory that all shards need", () => {
+    expect(complaint({ "raft-shards": "4", "max-memory": "47MiB" })).toMatch(/^--max-memory: .*use at least 48MiB/);
+    resolve({ "raft-shards": "4", "max-memory": "48MiB" });
   });
 
   it("every flag that takes no free text refuses nonsense", () => {
@@ -312,6 +318,7 @@ describe("where a value comes from", () => {
       expect: "5",
       "raft-shards": "4",
       "events-kept": "2048",
+      "max-memory": "1GiB",
       "cors-origins": "https://a.example",
       "trusted-proxies": "10.0.0.0/8",
       // Need files that fit together: tls.test.ts.

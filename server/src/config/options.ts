@@ -244,6 +244,7 @@ function readValues(
   }
   const conflict = wrong.length === 0 ? clusterConflict(values, named) : undefined;
   if (conflict !== undefined) wrong.push(conflict);
+  if (wrong.length === 0) wrong.push(...wrongMemory(values));
   wrong.push(...wrongTls(values));
   if (wrong.length === 0) wrong.push(...wrongSso(values));
   if (wrong.length > 0) {
@@ -255,6 +256,18 @@ function readValues(
     );
   }
   return { values, named, ignored };
+}
+
+/** A shard allocates its tables in large pages, which count against the limit even after its jobs have finished. */
+const shardMemoryMiBMin = 12;
+
+/** Reports a memory limit that a single job could use up for good. */
+function wrongMemory(values: Record<string, string>): [flag: string, why: string][] {
+  const bytes = Number(values["max-memory"]);
+  const minMiB = shardMemoryMiBMin * Number(values["raft-shards"]);
+  if (bytes === 0 || bytes >= minMiB * 1024 ** 2) return [];
+  const why = `${bytes} bytes is too little, because each shard needs ${shardMemoryMiBMin}MiB even for a few jobs; use at least ${minMiB}MiB, or 0 for half of the machine's memory`;
+  return [["max-memory", why]];
 }
 
 /** The given value, and where it comes from unless it was a flag. */
