@@ -74,7 +74,7 @@ test("the reference of the server's configuration is up to date", () => {
       "corvo server --data-dir /var/lib/corvo\nCORVO_DATA_DIR=/var/lib/corvo corvo server\n" +
         "echo 'data-dir: /var/lib/corvo' > corvo.yaml && corvo server --config corvo.yaml",
     ),
-    "Write durations like `500ms`, `30s` or `2h`, and sizes like `64MiB` or `2GiB`. To turn a switch off, write `--flag=false`. " +
+    "Write durations like `500ms`, `30s`, `2h` or `7d`, and sizes like `64MiB` or `2GiB`. To turn a switch off, write `--flag=false`. " +
       "The [production checklist](../operations/production-checklist.md) says which settings most installations should change.",
     table(["Flag and variable", "Default", "Description"], rows),
   ]);

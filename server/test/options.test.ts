@@ -170,6 +170,8 @@ describe("settings", () => {
     ["max-payload-size", "1KiB", { payloadBytesMax: 1024 }],
     ["max-payload-size", "0", { payloadBytesMax: 0 }],
     ["retention", "1h30m", { retentionMs: 5_400_000, retentionByState: { deadMs: 5_400_000 } }],
+    ["retention", "7d", { retentionMs: 168 * 3_600_000 }],
+    ["retention-dead", "1d12h", { retentionByState: { deadMs: 36 * 3_600_000 } }],
     ["retention-completed", "0s", { retentionByState: { completedMs: 0, deadMs: 168 * 3_600_000 } }],
     ["idle-fetch-sleep", "0", { idleFetchSleepMs: 0 }],
     ["durable", "false", { durable: false }],
@@ -211,7 +213,7 @@ describe("a wrong value is named with its flag", () => {
     ["stream-max-inflight", "0", /at least 1, but is 0/],
     ["events-kept", "ten", /"ten" is not a whole number/],
     ["max-connections", "1.5", /not a whole number/],
-    ["retention", "7d", /"7d" is not a duration like 500ms, 30s or 1h30m/],
+    ["retention", "1w", /"1w" is not a duration like 500ms, 30s or 1h30m/],
     ["retention", "90", /not a duration/],
     ["retention", "1ms", /at least 1000 ms/],
     ["shutdown-timeout", "-1s", /shutdown-timeout/],
@@ -351,21 +353,21 @@ describe("where a value comes from", () => {
     expect(complaint({ config: file("text.yaml", "bind") })).toContain("must be a YAML mapping");
     expect(complaint({ config: file("unknown.yaml", "binde: :1") })).toContain('unknown setting "binde"');
     expect(complaint({ config: file("nested.yaml", "bind: {host: a}") })).toContain('"bind"');
-    expect(complaint({ config: file("wrong.yaml", "retention: 7d") })).toMatch(
-      /^--retention: .*"7d" is not a duration.*wrong\.yaml/,
+    expect(complaint({ config: file("wrong.yaml", "retention: 1w") })).toMatch(
+      /^--retention: .*"1w" is not a duration.*wrong\.yaml/,
     );
     expect(resolve({ config: file("empty.yaml", "# nothing\n") }).nodeId).toBe("node-1");
   });
 
   it("says where a wrong value came from", () => {
-    expect(complaint({}, { CORVO_RETENTION: "7d" })).toMatch(/CORVO_RETENTION/);
+    expect(complaint({}, { CORVO_RETENTION: "1w" })).toMatch(/CORVO_RETENTION/);
   });
 
   it("names every wrong value, not only the first", () => {
-    expect(complaint({ bind: "x", retention: "7d" }, { CORVO_DURABLE: "perhaps" }).split("\n")).toEqual([
+    expect(complaint({ bind: "x", retention: "1w" }, { CORVO_DURABLE: "perhaps" }).split("\n")).toEqual([
       '--bind: "x" is not a valid address; use host:port or :port',
       '--durable: "perhaps" is not valid; use true or false (from CORVO_DURABLE)',
-      '--retention: "7d" is not a duration like 500ms, 30s or 1h30m',
+      '--retention: "1w" is not a duration like 500ms, 30s or 1h30m',
     ]);
   });
 

@@ -46,10 +46,10 @@ test("other users cannot read the data, even where an older version let them", a
 
 describe("a start that fails says why and ends", () => {
   it("a wrong flag", async () => {
-    const server = spawnServer(temporaryDirectory(), { retention: "7d", "log-level": "loud" });
+    const server = spawnServer(temporaryDirectory(), { retention: "1w", "log-level": "loud" });
     expect(await server.exit).toBe(2);
     expect(server.lines).toEqual([
-      'error: --retention: "7d" is not a duration like 500ms, 30s or 1h30m',
+      'error: --retention: "1w" is not a duration like 500ms, 30s or 1h30m',
       expect.stringMatching(/^error: --log-level: /),
       "hint:  run corvo server --help to see all flags",
     ]);

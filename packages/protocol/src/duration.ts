@@ -73,6 +73,13 @@ export function parseDuration(text: string): number {
   return durationMs(bytes, 0, bytes.length);
 }
 
+/** Works like `parseDuration`, but the text can start with days, as in `7d` or `1d12h`. */
+export function parseDurationWithDays(text: string): number {
+  const [, days, rest] = /^(?:([0-9]{1,6})d)?(.*)$/s.exec(text) ?? [];
+  if (days === undefined) return parseDuration(text);
+  return Number(days) * 86_400_000 + (rest === "" ? 0 : parseDuration(rest));
+}
+
 const everyPrefix = "@every ";
 
 /**

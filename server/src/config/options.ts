@@ -2,7 +2,7 @@
 // the configuration file, and then the default. All invalid values are reported together.
 import { existsSync, readFileSync } from "node:fs";
 import type { BlockList } from "node:net";
-import { type Clock, parseDuration, systemClock } from "@corvo/protocol";
+import { type Clock, parseDurationWithDays, systemClock } from "@corvo/protocol";
 import type { Levels, LogClock, VirtualClock } from "@corvo/replica";
 import { readNetworks } from "../util/addresses.js";
 import { memoryBytes } from "../util/memory.js";
@@ -348,7 +348,8 @@ const examples: Record<string, string> = {
 };
 
 function readNumber(flag: ServerFlag, raw: string): number {
-  const value = flag.kind === "int" ? readInt(raw) : flag.kind === "bytes" ? readBytes(raw) : parseDuration(raw);
+  const value =
+    flag.kind === "int" ? readInt(raw) : flag.kind === "bytes" ? readBytes(raw) : parseDurationWithDays(raw);
   if (value === undefined || Number.isNaN(value)) throw new Error(`"${raw}" is not ${examples[flag.kind]}`);
   const unit = flag.kind === "duration" ? " ms" : flag.kind === "bytes" ? " bytes" : "";
   if (flag.min !== undefined && value < flag.min) throw new Error(`must be at least ${flag.min}${unit}, but is ${raw}`);

@@ -8,7 +8,7 @@ import type {
   GetUsageSummaryRequest,
   GetUsageSummaryResponseSchema,
 } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { parseDuration, quoted } from "@corvo/protocol";
+import { parseDurationWithDays, quoted } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
 import { knownQueues, ownName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
@@ -17,26 +17,11 @@ import { timestamp } from "../../util/messages.js";
 import { longRead } from "../interceptors/read-turns.js";
 
 const defaultPeriod = "24h";
-const dayMs = 86_400_000;
-
-/**
- * Parses a duration that can start with days, such as `90m`, `7d` or `1d12h`. Returns NaN unless it is valid and
- * positive.
- */
-function periodMs(text: string): number {
-  const [, days, rest] = /^(?:([0-9]{1,6})d)?(.*)$/s.exec(text) ?? [];
-  if (days === undefined) return positive(parseDuration(text));
-  return positive(Number(days) * dayMs + (rest === "" ? 0 : parseDuration(rest)));
-}
-
-function positive(ms: number): number {
-  return ms > 0 ? ms : Number.NaN;
-}
 
 function parsePeriod(given: string): { period: string; ms: number } {
   const period = given || defaultPeriod;
-  const ms = periodMs(period);
-  if (Number.isNaN(ms)) {
+  const ms = parseDurationWithDays(period);
+  if (Number.isNaN(ms) || ms <= 0) {
     throw rejected("INVALID_PERIOD", `invalid period ${quoted(period)}: use a duration such as 90m, 24h or 7d`, {
       field: "period",
     });
