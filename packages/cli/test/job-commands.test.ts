@@ -128,7 +128,7 @@ test("several jobs: what fails is named, the rest goes on, and the code says par
   expect(await corvo(`retry ${jobA} ${jobB}`)).toMatchObject({
     code: 7,
     out: `Job ${jobA} retried\n`,
-    err: `error: job "${jobB}" not found\nhint:  job IDs have 30 characters and start with job_; finished jobs are deleted after the server's --retention period\n1 of 2 jobs done, 1 failed\n`,
+    err: `error: job "${jobB}" not found\nhint:  job IDs have 30 characters and start with job_; finished jobs are deleted according to their queue's retention (see corvo retention show QUEUE)\n1 of 2 jobs done, 1 failed\n`,
   });
   server.on(`POST /api/v1/jobs/${jobA}/retry`, 400, {
     error: `job "${jobA}" not found`,

@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
+import { byteText } from "../src/text/format.js";
 import { runCli, shellWords } from "./support/run-cli.js";
 
 let server: TestServer;
@@ -28,7 +29,7 @@ test("a queue's retention is shown with the server's defaults and the disk space
     ].join("\n"),
   );
   expect((await corvo("queues -o wide")).out).toMatch(/48 KiB +completed 1h30m, dead 30d, at most 10GB\n/);
-  expect((await corvo("status")).out).toMatch(/^Disk: \d+ .iB \(.*unfinished jobs \d\d KiB/m);
+  expect((await corvo("status")).out).toMatch(/^Disk: \d+(\.\d)? .iB \(.*unfinished jobs \d\d KiB/m);
 });
 
 test("a change that can delete jobs needs confirmation, and other changes do not", async () => {
@@ -51,4 +52,8 @@ test.each([
   ["text-index q yes", "use one of: on, off"],
 ])("corvo %s is a usage error", async (line, message) => {
   expect(await corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+});
+
+test("a size of a few MiB keeps a decimal, so that 2 MB is not shown as 1 MiB", () => {
+  expect([2_000_000, 2 * 1024 ** 2, 13_000_000].map(byteText)).toEqual(["1.9 MiB", "2 MiB", "12 MiB"]);
 });

@@ -144,7 +144,7 @@ function notFoundHint({ path, field }: ErrorResponse): string | undefined {
   const list = lists[field] ?? lists[place];
   if (list) return `list them with: ${list}`;
   return ofJobs.has(place)
-    ? "job IDs have 30 characters and start with job_; finished jobs are deleted after the server's --retention period"
+    ? "job IDs have 30 characters and start with job_; finished jobs are deleted according to their queue's retention (see corvo retention show QUEUE)"
     : undefined;
 }
 

@@ -24,9 +24,10 @@ export function age(time: string, nowMs: number): string {
 
 const mib = 1024 ** 2;
 
-/** Formats a size, for example as `300 KiB`, `12 MiB` or `1.5 GiB`. */
+/** Formats a size, for example as `300 KiB`, `1.9 MiB`, `12 MiB` or `1.5 GiB`. */
 export function byteText(bytes: number): string {
   if (bytes < mib) return bytes < 1024 ? `${bytes} B` : `${Math.floor(bytes / 1024)} KiB`;
+  if (bytes < 10 * mib) return `${Math.floor((10 * bytes) / mib) / 10} MiB`;
   return bytes < 1024 * mib ? `${Math.floor(bytes / mib)} MiB` : `${(bytes / 1024 / mib).toFixed(1)} GiB`;
 }
 
