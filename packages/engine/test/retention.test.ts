@@ -165,6 +165,18 @@ test("the old record of a job stays invalid when an earlier cohort could grow pa
   expect(() => server.act(Verb.DELETE, jobId)).toThrow(/not found/);
 });
 
+test("a limit in bytes that is set after the jobs have finished keeps the newest ones", () => {
+  const server = new Server({ archiveSegmentBytesMax: 64 * 1024 * 1024 });
+  const payload = JSON.stringify("x".repeat(200_000));
+  const ids = Array.from({ length: 30 }, () => server.cancelled("q", payload));
+  server.setRetention({ name: "q", maxBytes: 3_000_000n });
+  server.expire(0);
+  const { cancelled, finishedBytes } = server.engine.queues()[0];
+  expect(finishedBytes).toBeLessThanOrEqual(3_000_000);
+  expect(finishedBytes).toBeGreaterThan(3_000_000 - 1024 * 1024 - payload.length);
+  expect(server.exist(...ids)).toEqual(ids.map((_, i) => i >= ids.length - cancelled));
+});
+
 test("segments, marks and tombstones go although an older job stays", () => {
   const server = new Server({ archiveSegmentBytesMax: 1000 });
   server.setRetention({ name: "kept", cancelledMs: BigInt(1000 * hourMs) });

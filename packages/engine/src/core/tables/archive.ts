@@ -44,6 +44,11 @@ const cohortsPerRetention = 200;
 const cohortMsMin = 1000;
 /** A limit in bytes is divided into this many cohorts, so enforcing it deletes at most 1 % too much. */
 const cohortsPerLimit = 100;
+/**
+ * A limit can be set or lowered later, and must not delete everything then. So a cohort of this size is also complete
+ * once it has that share of its queue's finished jobs.
+ */
+const cohortBytesMin = 1024 * 1024;
 
 const noValues: readonly ValueReference[] = [];
 
@@ -290,6 +295,7 @@ export class Archive {
     const ofQueue = queue.retention.maxBytes;
     const ofServer = this.defaults.maxBytes;
     const scaled = bytes * cohortsPerLimit;
+    if (bytes >= cohortBytesMin && scaled >= queue.finishedBytes) return true;
     return bytes >= this.segmentBytesMax || (ofQueue > 0 && scaled >= ofQueue) || (ofServer > 0 && scaled >= ofServer);
   }
 
