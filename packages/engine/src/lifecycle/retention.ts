@@ -27,8 +27,6 @@ const { method } = StorageService;
 export const retentionCommands = [
   command(method.setRetention, (s, { name, completedMs, deadMs, cancelledMs, maxBytes }) => {
     const durations = [completedMs, deadMs, cancelledMs];
-    if ([...durations, maxBytes].every((setting) => setting === undefined))
-      return refuse("REQUIRED", "Set at least one of completed_ms, dead_ms, cancelled_ms and max_bytes.");
     if (maxBytes !== undefined && maxBytes > Number.MAX_SAFE_INTEGER)
       return refuse(
         "INVALID_VALUE",

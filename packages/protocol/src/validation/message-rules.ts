@@ -12,6 +12,7 @@ import {
   type PutScheduleRequest,
   PutScheduleRequestSchema,
 } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { SetRetentionRequestSchema } from "@corvo/gen/corvo/v1/storage_pb.js";
 import { SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { everyMs } from "../duration.js";
@@ -90,6 +91,12 @@ const messageRules = new Map([
   // A webhook whose host is no longer allowed can still be disabled.
   rule(SetWebhookRequestSchema, ({ url, enabled }, { checkHost }) =>
     urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost),
+  ),
+
+  rule(SetRetentionRequestSchema, ({ completedMs, deadMs, cancelledMs, maxBytes }) =>
+    (completedMs ?? deadMs ?? cancelledMs ?? maxBytes) === undefined
+      ? violation("REQUIRED", "completed_ms", "Set at least one of completed_ms, dead_ms, cancelled_ms and max_bytes.")
+      : undefined,
   ),
 
   rule(PutScheduleRequestSchema, scheduleViolation),
