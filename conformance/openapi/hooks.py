@@ -53,6 +53,8 @@ def filter_failure(context, failure, case, response):
     error = response.json()
     if error["code"] == "JOIN_ERROR":
         return False  # whether a node can join depends on the network
+    if error["error"].startswith("The cursor is not valid"):
+        return False  # a search's cursor must come from an earlier response
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)

@@ -51,10 +51,12 @@ test.each(operations)("$method $template accepts a valid request and rejects inv
 async function checkOperation(described: Described, seed: number): Promise<void> {
   const bodySchema = described.operation.requestBody?.content["application/json"]?.schema;
   const querySchema = parameters(described, "query");
+  // A search's cursor must come from an earlier response, which no schema can say.
+  const inBody = described.template === "/api/v1/jobs/search" ? { ...overrides, cursor: "" } : overrides;
   const requests = fc.record({
     path: validValues(api, parameters(described, "path"), overrides).filter(isRoutable),
     query: validValues(api, querySchema, overrides),
-    body: bodySchema ? validValues(api, bodySchema, overrides) : fc.constant(undefined),
+    body: bodySchema ? validValues(api, bodySchema, inBody) : fc.constant(undefined),
   });
   const [valid] = fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 }) as Request[];
 

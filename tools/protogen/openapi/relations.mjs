@@ -28,12 +28,13 @@ const moments = ["created", "scheduled", "started", "completed", "expire"]
 const whole = { validate_only: { enum: [false, null] } };
 const dependent = { depends_on: { type: ["array", "null"], maxItems: 0 } };
 const undelayed = { delay_ms: { enum: [0, "0", null] } };
+const withoutRequestId = { request_id: { enum: ["", null] } };
 const ofSchedule = {
   ...whole,
   ...dependent,
   ...undelayed,
   scheduled_at: { type: "null" },
-  request_id: { enum: ["", null] },
+  ...withoutRequestId,
 };
 /** A job that has already finished cannot have the options that only apply to a job that will run. */
 const ended = {
@@ -115,6 +116,8 @@ export const relations = {
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],
   AckRequest: [implies(hasArtifacts, completes)],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
+  ReleaseRequest: [when("cancel", true, { properties: undelayed })],
+  SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
@@ -144,6 +147,9 @@ export const relations = {
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
+  DeclareSchedulesRequest: [
+    { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId } } } } },
+  ],
 };
 
 /** The values that a field cannot have although its options allow them. */
