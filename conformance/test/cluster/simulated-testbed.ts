@@ -205,7 +205,7 @@ export class SimulatedTestbed implements Testbed {
         if (process === undefined) await machine.start();
         else {
           await process.storage.space.refill();
-          if (!node.isArchiveChecked) await this.checkArchive(node);
+          if (!node.isArchiveChecked && machine.process === process) await this.checkArchive(node);
         }
         continue;
       }
