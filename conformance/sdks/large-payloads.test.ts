@@ -68,13 +68,13 @@ test.each([...sdkNames(), ...protocols])(
 );
 
 test("large payloads that arrive together get a log entry each, so other callers wait for at most one", async () => {
-  const leader = bed.isCluster ? (await bed.roles()).leader : bed.servers[0];
+  const leader = bed.isCluster ? `127.0.0.1:${(await bed.roles()).leader.port}` : bed.addresses(true)[0];
   const request = {
     method: "POST",
     headers: { "content-type": "application/json", "x-api-key": adminKey },
     body: JSON.stringify({ queue: "together", payloadJson: JSON.stringify("x".repeat(4_200_000)) }),
   };
-  const url = `http://127.0.0.1:${leader.port}/corvo.v1.WorkerService/Enqueue`;
+  const url = `http://${leader}/corvo.v1.WorkerService/Enqueue`;
   const responses = await Promise.all([1, 2, 3].map(async () => (await fetch(url, request)).json()));
   expect(responses).toMatchObject(Array(3).fill({ logIndex: expect.any(String) }));
   expect(new Set(responses.map((response) => (response as { logIndex: string }).logIndex)).size).toBe(3);
