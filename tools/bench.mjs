@@ -65,11 +65,11 @@ main(
     }
     const { directory, only } = values;
     const launcher = "packages/cli/bin/corvo.mjs";
-    const say = (line) => process.stderr.write(`${line}\n`);
+    const print = (line) => process.stderr.write(`${line}\n`);
     if (values.against) {
       const before = join(values.against, launcher);
       const after = join(root, launcher);
-      const rows = await bench.compareCpu({ before, after, nodes, directory, runs, seconds, only, say });
+      const rows = await bench.compareCpu({ before, after, nodes, directory, runs, seconds, only, print });
       for (const row of rows) process.stdout.write(`${bench.renderCpuRow(row)}\n`);
       if (rows.some((row) => row.errors > 0)) throw new Error("some operations failed");
       return;
@@ -79,7 +79,7 @@ main(
     const measure = isComparison ? bench.runComparison : bench.runCorvoOnly;
     const installer = await import("./bench-programs.mjs");
     let report;
-    for await (report of measure({ corvo: join(root, launcher), directory, runs, seconds, only, say }, installer)) {
+    for await (report of measure({ corvo: join(root, launcher), directory, runs, seconds, only, print }, installer)) {
       process.stdout.write(`${bench.renderRow(report.rows.at(-1))}\n`);
       if (values.save) bench.saveReport(values.save, report);
     }
