@@ -54,7 +54,7 @@ export class TestView {
     this.store.ready();
   }
 
-  get feed() {
+  get feed(): NonNullable<Bench["engine"]["feed"]> {
     return this.bench.engine.feed!;
   }
 
