@@ -49,6 +49,9 @@ func decode(name string, raw json.RawMessage, to reflect.Type) reflect.Value {
 		if strings.HasSuffix(name, "Seconds") {
 			*into = ms(1000 * parse[float64](name, raw))
 		}
+	case **time.Duration:
+		duration := decode(name, raw, to.Elem()).Interface().(time.Duration)
+		*into = &duration
 	case *any:
 		*into = value(raw)
 	case *corvo.Chain:
@@ -104,7 +107,7 @@ func encode(v reflect.Value) any {
 		fields := object{}
 		for i := range v.NumField() {
 			name := capitals.ReplaceAllStringFunc(v.Type().Field(i).Name, func(s string) string { return s[:1] + strings.ToLower(s[1:]) })
-			if v.Field(i).Type() == reflect.TypeFor[time.Duration]() {
+			if t := v.Field(i).Type(); t == reflect.TypeFor[time.Duration]() || t == reflect.TypeFor[*time.Duration]() {
 				name += "Ms"
 			}
 			fields[strings.ToLower(name[:1])+name[1:]] = encode(v.Field(i))
