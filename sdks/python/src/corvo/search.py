@@ -48,8 +48,9 @@ class Search(SearchBase):
             allow_partial: Lets a search that must read many payloads stop early, instead of failing with `DEADLINE`.
                 The page then has `partial` set, and its `cursor` continues the search even if the page has no jobs.
         """
-        request = pb.SearchJobsRequest(sort=sort, order=order, limit=whole("limit", limit, 1, 1_000), cursor=cursor)
-        request.allow_partial = allow_partial
+        request = pb.SearchJobsRequest(
+            sort=sort, order=order, limit=whole("limit", limit, 1, 1_000), cursor=cursor, allow_partial=allow_partial
+        )
         # The request has the conditions of a filter as its own fields, under the same numbers.
         request.MergeFromString(encode_job_filter(filter).SerializeToString())
         return decode_found_jobs(await self._connection.call(request, pb.SearchJobsResponse))
