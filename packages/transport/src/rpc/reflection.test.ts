@@ -60,6 +60,7 @@ describe.each([
     expect(closure[0]).toBe("corvo/v1/worker.proto");
     expect([...closure].sort()).toEqual([
       "corvo/options/v1/options.proto",
+      "corvo/v1/flow.proto",
       "corvo/v1/worker.proto",
       "google/api/annotations.proto",
       "google/api/http.proto",
