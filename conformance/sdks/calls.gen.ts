@@ -15,6 +15,7 @@ import * as event from "@corvo/gen/corvo/v1/event_pb.js";
 import * as limit from "@corvo/gen/corvo/v1/limit_pb.js";
 import * as stats from "@corvo/gen/corvo/v1/stats_pb.js";
 import * as namespace from "@corvo/gen/corvo/v1/namespace_pb.js";
+import * as output from "@corvo/gen/corvo/v1/output_pb.js";
 import * as schedule from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as scheduling from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import * as storage from "@corvo/gen/corvo/v1/storage_pb.js";
@@ -22,11 +23,11 @@ import * as webhook from "@corvo/gen/corvo/v1/webhook_pb.js";
 
 export const generatedCalls = {
   "serverInfo": { method: worker.WorkerService.method.getServerInfo, ...{"args":[],"fields":{}} },
-  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
+  "retry": { method: job.JobService.method.retryJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","fromStep":"from_step","fromStart":"from_start"}} },
   "cancel": { method: job.JobService.method.cancelJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"},"result":"status"} },
   "hold": { method: job.JobService.method.holdJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
-  "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
-  "reject": { method: job.JobService.method.rejectJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note"}} },
+  "approve": { method: job.JobService.method.approveJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","step":"step"}} },
+  "reject": { method: job.JobService.method.rejectJob, ...{"args":["jobId"],"fields":{"jobId":"job_id","note":"note","step":"step"}} },
   "move": { method: job.JobService.method.moveJob, ...{"args":["jobId","queue"],"fields":{"jobId":"job_id","queue":"queue"}} },
   "requeue": { method: job.JobService.method.requeueJob, ...{"args":["jobId"],"fields":{"jobId":"job_id"}} },
   "setPriority": { method: job.JobService.method.changeJobPriority, ...{"args":["jobId","priority"],"fields":{"jobId":"job_id","priority":"priority"}} },
@@ -49,6 +50,7 @@ export const generatedCalls = {
   "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types"}} },
+  "createJobToken": { method: output.OutputService.method.createJobToken, ...{"args":["jobId"],"fields":{"jobId":"job_id","ttlMs":"ttl_ms","logs":"logs","signals":"signals"}} },
   "setGroupWeight": { method: scheduling.SchedulingService.method.setGroupWeight, ...{"args":["name","group","weight"],"fields":{"name":"name","group":"group","weight":"weight"}} },
   "setGroupDepthLimit": { method: scheduling.SchedulingService.method.setGroupDepthLimit, ...{"args":["name","max"],"fields":{"name":"name","max":"max"}} },
   "setAgeing": { method: scheduling.SchedulingService.method.setAgeing, ...{"args":["name","ageingMs"],"fields":{"name":"name","ageingMs":"ageing_ms"}} },

@@ -51,9 +51,13 @@ type stubs struct {
 
 	namespace corvov1connect.NamespaceServiceClient
 
+	output corvov1connect.OutputServiceClient
+
 	schedule corvov1connect.ScheduleServiceClient
 
 	scheduling corvov1connect.SchedulingServiceClient
+
+	step corvov1connect.StepServiceClient
 
 	storage corvov1connect.StorageServiceClient
 
@@ -81,8 +85,10 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.stats = corvov1connect.NewStatsServiceClient(client, url, options...)
 	s.live = corvov1connect.NewLiveServiceClient(client, url, options...)
 	s.namespace = corvov1connect.NewNamespaceServiceClient(client, url, options...)
+	s.output = corvov1connect.NewOutputServiceClient(client, url, options...)
 	s.schedule = corvov1connect.NewScheduleServiceClient(client, url, options...)
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
+	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
 	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
@@ -151,15 +157,28 @@ func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
 	return decodeServerInfo(response), err
 }
 
+// RetryJobOptions holds the options of [Client.Retry].
+type RetryJobOptions struct {
+	// FromStep runs a finished job again from this step, by removing the step's record and the records of all steps
+	// that followed it. By default, a dead or cancelled job continues after its completed steps.
+	FromStep string
+
+	// FromStart runs a finished job again from the beginning, by removing all of its steps. This is the default for
+	// a completed job.
+	FromStart bool
+}
+
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
 // back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
 // fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its
 // unique key.
 //
 // jobID: The ID of the job.
-func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) error {
+func (c *Client) Retry(ctx context.Context, jobID string, o RetryJobOptions, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RetryJobRequest)
 	request.JobId = jobID
+	request.FromStep = o.FromStep
+	request.FromStart = o.FromStart
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
 	return err
 }
@@ -188,23 +207,41 @@ func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) 
 	return err
 }
 
+// ApproveJobOptions holds the options of [Client.Approve].
+type ApproveJobOptions struct {
+	// Step is the name of the step whose question you are answering. The job continues whether you approve or
+	// reject a question. By default, the request applies to a hold by an operator or a budget, or else to the
+	// oldest open question.
+	Step string
+}
+
 // Approve approves a held job, so that it can run.
 //
 // jobID: The ID of the job.
-func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
+func (c *Client) Approve(ctx context.Context, jobID string, o ApproveJobOptions, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.ApproveJobRequest)
 	request.JobId = jobID
+	request.Step = o.Step
 	_, err := checkedCall(ctx, c, check, c.rpc.job.ApproveJob, request, options...)
 	return err
+}
+
+// RejectJobOptions holds the options of [Client.Reject].
+type RejectJobOptions struct {
+	// Step is the name of the step whose question you are answering. The job continues whether you approve or
+	// reject a question. By default, the request applies to a hold by an operator or a budget, or else to the
+	// oldest open question.
+	Step string
 }
 
 // Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
 // revise it instead.
 //
 // jobID: The ID of the job.
-func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
+func (c *Client) Reject(ctx context.Context, jobID string, o RejectJobOptions, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RejectJobRequest)
 	request.JobId = jobID
+	request.Step = o.Step
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
 	return err
 }
@@ -485,9 +522,36 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*")
+	request.Types = checkedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*")
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
+}
+
+// CreateJobTokenOptions holds the options of [Client.CreateJobToken].
+type CreateJobTokenOptions struct {
+	// Ttl is how long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
+	Ttl time.Duration
+
+	// Logs lets the token read the job's log lines too. By default it reads all other kinds of entries.
+	Logs bool
+
+	// Signals is the names of the signals that the token may send to the job. By default it may send none. The list
+	// can have at most 16 items.
+	Signals []string
+}
+
+// CreateJobToken creates a short-lived token with which a browser can follow one job's output. The token never
+// allows more than the API key that created it, and stops working when that key is revoked.
+//
+// jobID: The ID of the job.
+func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTokenOptions) (JobToken, error) {
+	check, request := new(argumentCheck), new(corvov1.CreateJobTokenRequest)
+	request.JobId = jobID
+	request.TtlMs = durationIn[int64](check, "ttl", o.Ttl, time.Millisecond)
+	request.Logs = o.Logs
+	request.Signals = o.Signals
+	response, err := checkedCall(ctx, c, check, c.rpc.output.CreateJobToken, request)
+	return decodeJobToken(response), err
 }
 
 // SetGroupWeight sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3
@@ -1761,7 +1825,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	check, request := new(argumentCheck), new(corvov1.SetWebhookRequest)
 	request.Url = url
 	request.Id = o.ID
-	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*")
+	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = Ptr(!o.Disabled)
 	request.RetryLimit = check.int32("retry_limit", orDefault(o.RetryLimit, 20))
@@ -3215,6 +3279,9 @@ type BudgetInfo struct {
 
 	// Namespace is the namespace whose jobs the budget covers. It is empty for a server-wide budget.
 	Namespace string
+
+	// ReservedUSD is the amount in US dollars that running steps have reserved and not yet spent.
+	ReservedUSD float64
 }
 
 func decodeBudgetInfo(message *corvov1.Budget) (value BudgetInfo) {
@@ -3232,6 +3299,7 @@ func decodeBudgetInfo(message *corvov1.Budget) (value BudgetInfo) {
 	value.Exceeded = message.GetExceeded()
 	value.ResetsAt = timeOf(message.GetResetsAt())
 	value.Namespace = message.GetNamespace()
+	value.ReservedUSD = message.GetReservedUsd()
 	return value
 }
 
@@ -4785,6 +4853,24 @@ func decodeRateLimits(message *corvov1.GetNamespaceRateLimitResponse) (value Rat
 	return value
 }
 
+// JobToken is a token for one job.
+type JobToken struct {
+	// Token is the token. Send it as a bearer token, or as the query parameter `Token`.
+	Token string
+
+	// ExpiresAt is when the token expires.
+	ExpiresAt time.Time
+}
+
+func decodeJobToken(message *corvov1.CreateJobTokenResponse) (value JobToken) {
+	if message == nil {
+		return value
+	}
+	value.Token = message.GetToken()
+	value.ExpiresAt = timeOf(message.GetExpiresAt())
+	return value
+}
+
 // ScheduleInfo is a schedule with its settings and statistics.
 type ScheduleInfo struct {
 	// Name is the name of the schedule.
@@ -5343,6 +5429,16 @@ type JobInfo struct {
 
 	// TimeLimit is the longest time that one attempt may run, or 0 for no limit.
 	TimeLimit time.Duration
+
+	// StepCount is the number of steps that the job has recorded.
+	StepCount int
+
+	// ParentStep is the name of the parent's step that enqueued this job and receives its result, if there is one.
+	ParentStep string
+
+	// Suspended is true while the job is waiting for its steps, such as a sleep or a child job, without occupying a
+	// worker.
+	Suspended bool
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -5394,6 +5490,9 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.Artifacts = mapList(message.GetArtifacts(), func(item *corvov1.JobArtifact) Artifact { return decodeArtifact(item) })
 	value.Flow = decodeIfSet(message.GetFlow(), decodeFlow)
 	value.TimeLimit = time.Duration(message.GetTimeLimitMs()) * time.Millisecond
+	value.StepCount = int(message.GetStepCount())
+	value.ParentStep = message.GetParentStep()
+	value.Suspended = message.GetSuspended()
 	return value
 }
 
@@ -5598,6 +5697,10 @@ const (
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first
 	// job, and `name` is that job's state.
 	WaitCodeSequence WaitCode = "sequence"
+
+	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
+	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
+	WaitCodeWaitsForStep WaitCode = "waits_for_step"
 )
 
 // JobState is the state of a job.
@@ -5816,4 +5919,13 @@ const (
 
 	// Someone sent a test event to a webhook with `Webhooks.Test`.
 	EventTypeWebhookTest EventType = "webhook_test"
+
+	// A job left its worker to wait for a step, such as a sleep, a signal or a child job.
+	EventTypeSuspended EventType = "suspended"
+
+	// A suspended job is ready to continue.
+	EventTypeResumed EventType = "resumed"
+
+	// A job was sent a signal.
+	EventTypeSignalled EventType = "signalled"
 )

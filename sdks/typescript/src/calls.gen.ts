@@ -11,6 +11,7 @@ import * as explainPb from "@corvo/gen/corvo/v1/explain_pb.js";
 import * as jobPb from "@corvo/gen/corvo/v1/job_pb.js";
 import * as limitPb from "@corvo/gen/corvo/v1/limit_pb.js";
 import * as namespacePb from "@corvo/gen/corvo/v1/namespace_pb.js";
+import * as outputPb from "@corvo/gen/corvo/v1/output_pb.js";
 import * as queuePb from "@corvo/gen/corvo/v1/queue_pb.js";
 import * as schedulePb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as schedulingPb from "@corvo/gen/corvo/v1/scheduling_pb.js";
@@ -25,9 +26,9 @@ import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { exactJson } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, SetThrottleOptions, ListEventsOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, Explanation, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, QueueInfo, ClusterStatus, WorkerInfo, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, PauseQueueOptions, SetThrottleOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, decodeExplanation, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeQueueInfo, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -1123,7 +1124,7 @@ export class Webhooks {
     const request = {
       url: convert.checkedType("url", url, "string"),
       id: options.id === undefined ? undefined : convert.checkedType("id", options.id, "string"),
-      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"])),
+      events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"])),
       secret: options.secret === undefined ? undefined : convert.checkedType("secret", options.secret, "string"),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
       retryLimit: convert.checkedInteger("retryLimit", options.retryLimit ?? 20, 0, 100),
@@ -1228,10 +1229,12 @@ export class ClientBase extends WorkCalls {
    *
    * @param jobId The ID of the job.
    */
-  async retry(jobId: string, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("retry", options, { ...changeOptionNames });
+  async retry(jobId: string, options: RetryJobOptions = {}): Promise<void> {
+    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
   }
@@ -1275,10 +1278,11 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    */
   async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
-    checkOptions("approve", options, { ...changeOptionNames, note: true });
+    checkOptions("approve", options, { ...changeOptionNames, note: true, step: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      step: options.step === undefined ? undefined : convert.checkedType("step", options.step, "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).approveJob({ ...request, requestId }, call));
   }
@@ -1290,10 +1294,11 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    */
   async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
-    checkOptions("reject", options, { ...changeOptionNames, note: true });
+    checkOptions("reject", options, { ...changeOptionNames, note: true, step: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
+      step: options.step === undefined ? undefined : convert.checkedType("step", options.step, "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).rejectJob({ ...request, requestId }, call));
   }
@@ -1616,10 +1621,28 @@ export class ClientBase extends WorkCalls {
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
-      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"])),
+      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"])),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
     return decodeEventPage(response);
+  }
+
+  /**
+   * Creates a short-lived token with which a browser can follow one job's output. The token never allows more
+   * than the API key that created it, and stops working when that key is revoked.
+   *
+   * @param jobId The ID of the job.
+   */
+  async createJobToken(jobId: string, options: CreateJobTokenOptions = {}): Promise<JobToken> {
+    checkOptions("createJobToken", options, { ...callOptionNames, ttlMs: true, logs: true, signals: true });
+    const request = {
+      jobId: convert.checkedType("jobId", jobId, "string"),
+      ttlMs: options.ttlMs === undefined ? undefined : BigInt(convert.checkedInteger("ttlMs", options.ttlMs, 0, 86400000)),
+      logs: options.logs === undefined ? undefined : convert.checkedType("logs", options.logs, "boolean"),
+      signals: options.signals === undefined ? undefined : convert.checkedList("signals", options.signals).map((item) => convert.checkedType("signals", item, "string")),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(outputPb.OutputService).createJobToken(request, call));
+    return decodeJobToken(response);
   }
 
   /**

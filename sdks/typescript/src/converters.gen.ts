@@ -13,6 +13,7 @@ import * as flowPb from "@corvo/gen/corvo/v1/flow_pb.js";
 import * as jobPb from "@corvo/gen/corvo/v1/job_pb.js";
 import * as limitPb from "@corvo/gen/corvo/v1/limit_pb.js";
 import * as namespacePb from "@corvo/gen/corvo/v1/namespace_pb.js";
+import * as outputPb from "@corvo/gen/corvo/v1/output_pb.js";
 import * as queuePb from "@corvo/gen/corvo/v1/queue_pb.js";
 import * as schedulePb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import * as schedulingPb from "@corvo/gen/corvo/v1/scheduling_pb.js";
@@ -24,7 +25,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -446,6 +447,7 @@ export function decodeBudgetInfo(message: budgetPb.Budget): BudgetInfo {
     exceeded: message.exceeded,
     resetsAt: message.resetsAt === undefined ? undefined : timestampDate(message.resetsAt),
     namespace: message.namespace,
+    reservedUsd: message.reservedUsd,
   };
 }
 
@@ -906,6 +908,13 @@ export function decodeRateLimits(message: namespacePb.GetNamespaceRateLimitRespo
   };
 }
 
+export function decodeJobToken(message: outputPb.CreateJobTokenResponse): JobToken {
+  return {
+    token: message.token,
+    expiresAt: message.expiresAt === undefined ? undefined : timestampDate(message.expiresAt),
+  };
+}
+
 export function decodeScheduleInfo(message: schedulePb.Schedule): ScheduleInfo {
   return {
     name: message.name,
@@ -1081,6 +1090,9 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     artifacts: message.artifacts.map((item) => decodeArtifact(item)),
     flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
     timeLimitMs: Number(message.timeLimitMs),
+    stepCount: message.stepCount,
+    parentStep: message.parentStep,
+    suspended: message.suspended,
   };
 }
 

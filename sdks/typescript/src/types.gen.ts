@@ -3,7 +3,7 @@
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step";
 
 /** The state of a job. */
 export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
@@ -38,7 +38,7 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled";
 
 /**
  * `cancelled`, or `cancelling` if the job was running. In both cases the job is cancelled immediately, but a
@@ -868,6 +868,8 @@ export interface BudgetInfo {
   resetsAt: Date | undefined;
   /** The namespace whose jobs the budget covers. It is empty for a server-wide budget. */
   namespace: string;
+  /** The amount in US dollars that running steps have reserved and not yet spent. */
+  reservedUsd: number;
 }
 
 /** The tokens and cost of a period. */
@@ -1718,6 +1720,14 @@ export interface RateLimits {
   writeBurst: number | undefined;
 }
 
+/** A token for one job. */
+export interface JobToken {
+  /** The token. Send it as a bearer token, or as the query parameter `token`. */
+  token: string;
+  /** When the token expires. */
+  expiresAt: Date | undefined;
+}
+
 /** A schedule with its settings and statistics. */
 export interface ScheduleInfo {
   /** The name of the schedule. */
@@ -2071,6 +2081,12 @@ export interface JobInfo<Result = unknown> {
   flow: Flow | undefined;
   /** The longest time in milliseconds that one attempt may run, or 0 for no limit. */
   timeLimitMs: number;
+  /** The number of steps that the job has recorded. */
+  stepCount: number;
+  /** The name of the parent's step that enqueued this job and receives its result, if there is one. */
+  parentStep: string;
+  /** True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker. */
+  suspended: boolean;
 }
 
 /** The error from one failed attempt. */
@@ -2141,6 +2157,20 @@ export interface Page<Item> {
   cursor: string;
 }
 
+/** The options of `client.retry`. */
+export interface RetryJobOptions extends ChangeOptions {
+  /**
+   * Runs a finished job again from this step, by removing the step's record and the records of all steps that
+   * followed it. By default, a dead or cancelled job continues after its completed steps.
+   */
+  fromStep?: string;
+  /**
+   * Runs a finished job again from the beginning, by removing all of its steps. This is the default for a
+   * completed job.
+   */
+  fromStart?: boolean;
+}
+
 /** The options of `client.cancel`. */
 export interface CancelJobOptions extends ChangeOptions {
   /**
@@ -2166,12 +2196,24 @@ export interface ApproveJobOptions extends ChangeOptions {
    * appear as the reason in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
+  /**
+   * The name of the step whose question you are answering. The job continues whether you approve or reject a
+   * question. By default, the request applies to a hold by an operator or a budget, or else to the oldest open
+   * question.
+   */
+  step?: string;
 }
 
 /** The options of `client.reject`. */
 export interface RejectJobOptions extends ChangeOptions {
   /** Why you are rejecting the job. Corvo stores the note on the job. The maximum length is 4,096 characters. */
   note?: string;
+  /**
+   * The name of the step whose question you are answering. The job continues whether you approve or reject a
+   * question. By default, the request applies to a hold by an operator or a budget, or else to the oldest open
+   * question.
+   */
+  step?: string;
 }
 
 /** The options of `client.pauseQueue`. */
@@ -2215,6 +2257,19 @@ export interface ListEventsOptions extends CallOptions {
    * can have at most 100 items.
    */
   types?: readonly string[];
+}
+
+/** The options of `client.createJobToken`. */
+export interface CreateJobTokenOptions extends CallOptions {
+  /** How long the token is valid. The default is 15 minutes, and the maximum is 24 hours. */
+  ttlMs?: number;
+  /** Lets the token read the job's log lines too. By default it reads all other kinds of entries. */
+  logs?: boolean;
+  /**
+   * The names of the signals that the token may send to the job. By default it may send none. The list can have
+   * at most 16 items.
+   */
+  signals?: readonly string[];
 }
 
 /** The options of `client.setGroupWeight`. */

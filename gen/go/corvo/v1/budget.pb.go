@@ -63,7 +63,9 @@ type Budget struct {
 	// When the daily total resets, which is the next 00:00 UTC.
 	ResetsAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=resets_at,json=resetsAt,proto3" json:"resets_at,omitempty"`
 	// The namespace whose jobs the budget covers. It is empty for a server-wide budget.
-	Namespace     string `protobuf:"bytes,103,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Namespace string `protobuf:"bytes,103,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The amount in US dollars that running steps have reserved and not yet spent.
+	ReservedUsd   float64 `protobuf:"fixed64,104,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +175,13 @@ func (x *Budget) GetNamespace() string {
 		return x.Namespace
 	}
 	return ""
+}
+
+func (x *Budget) GetReservedUsd() float64 {
+	if x != nil {
+		return x.ReservedUsd
+	}
+	return 0
 }
 
 // The parameters of `ListBudgets`.
@@ -1154,7 +1163,7 @@ var File_corvo_v1_budget_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/budget.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdb\x03\n" +
+	"\x15corvo/v1/budget.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfe\x03\n" +
 	"\x06Budget\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x05scope\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05scope\x12\x1e\n" +
@@ -1167,7 +1176,8 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\tspent_usd\x18d \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\bspentUsd\x12\"\n" +
 	"\bexceeded\x18e \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\bexceeded\x127\n" +
 	"\tresets_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\bresetsAt\x12$\n" +
-	"\tnamespace\x18g \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
+	"\tnamespace\x18g \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12!\n" +
+	"\freserved_usd\x18h \x01(\x01R\vreservedUsd:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
 	"\n" +
 	"_daily_usdB\x0e\n" +
 	"\f_per_job_usd\"2\n" +

@@ -101,6 +101,12 @@ const (
 	EventType_EVENT_TYPE_QUEUE_LIMITS_CHANGED EventType = 33
 	// Someone sent a test event to a webhook with `TestWebhook`.
 	EventType_EVENT_TYPE_WEBHOOK_TEST EventType = 34
+	// A job left its worker to wait for a step, such as a sleep, a signal or a child job.
+	EventType_EVENT_TYPE_SUSPENDED EventType = 35
+	// A suspended job is ready to continue.
+	EventType_EVENT_TYPE_RESUMED EventType = 36
+	// A job was sent a signal.
+	EventType_EVENT_TYPE_SIGNALLED EventType = 37
 )
 
 // Enum value maps for EventType.
@@ -141,6 +147,9 @@ var (
 		32: "EVENT_TYPE_QUEUE_DELETED",
 		33: "EVENT_TYPE_QUEUE_LIMITS_CHANGED",
 		34: "EVENT_TYPE_WEBHOOK_TEST",
+		35: "EVENT_TYPE_SUSPENDED",
+		36: "EVENT_TYPE_RESUMED",
+		37: "EVENT_TYPE_SIGNALLED",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_TYPE_UNSPECIFIED":          0,
@@ -178,6 +187,9 @@ var (
 		"EVENT_TYPE_QUEUE_DELETED":        32,
 		"EVENT_TYPE_QUEUE_LIMITS_CHANGED": 33,
 		"EVENT_TYPE_WEBHOOK_TEST":         34,
+		"EVENT_TYPE_SUSPENDED":            35,
+		"EVENT_TYPE_RESUMED":              36,
+		"EVENT_TYPE_SIGNALLED":            37,
 	}
 )
 
@@ -402,7 +414,7 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x0enext_after_seq\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\fnextAfterSeq\x12#\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\bfirstSeq\x12!\n" +
 	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xb2\a\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xfe\a\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13EVENT_TYPE_ENQUEUED\x10\x01\x12\x16\n" +
@@ -439,7 +451,10 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x18EVENT_TYPE_QUEUE_CLEARED\x10\x1f\x12\x1c\n" +
 	"\x18EVENT_TYPE_QUEUE_DELETED\x10 \x12#\n" +
 	"\x1fEVENT_TYPE_QUEUE_LIMITS_CHANGED\x10!\x12\x1b\n" +
-	"\x17EVENT_TYPE_WEBHOOK_TEST\x10\"2\x94\x01\n" +
+	"\x17EVENT_TYPE_WEBHOOK_TEST\x10\"\x12\x18\n" +
+	"\x14EVENT_TYPE_SUSPENDED\x10#\x12\x16\n" +
+	"\x12EVENT_TYPE_RESUMED\x10$\x12\x18\n" +
+	"\x14EVENT_TYPE_SIGNALLED\x10%2\x94\x01\n" +
 	"\fEventService\x12\x83\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1b.corvo.v1.ListEventsRequest\x1a\x1c.corvo.v1.ListEventsResponse\":\xa2\xb5\x18\x15\n" +

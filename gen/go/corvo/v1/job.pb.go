@@ -320,7 +320,13 @@ type Job struct {
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, or 0 for no limit.
-	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
+	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
+	// The number of steps that the job has recorded.
+	StepCount uint32 `protobuf:"varint,160,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	// The name of the parent's step that enqueued this job and receives its result, if there is one.
+	ParentStep string `protobuf:"bytes,161,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
+	// True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker.
+	Suspended     bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -677,6 +683,27 @@ func (x *Job) GetTimeLimitMs() int64 {
 	return 0
 }
 
+func (x *Job) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
+}
+
+func (x *Job) GetParentStep() string {
+	if x != nil {
+		return x.ParentStep
+	}
+	return ""
+}
+
+func (x *Job) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
 // A job that another job depends on.
 type JobDependency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -983,7 +1010,12 @@ type RetryJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
+	// it. By default, a dead or cancelled job continues after its completed steps.
+	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
+	// Runs a finished job again from the beginning, by removing all of its steps. This is the default for a completed job.
+	FromStart     bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1035,6 +1067,20 @@ func (x *RetryJobRequest) GetRequestId() string {
 func (x *RetryJobRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *RetryJobRequest) GetFromStep() string {
+	if x != nil {
+		return x.FromStep
+	}
+	return ""
+}
+
+func (x *RetryJobRequest) GetFromStart() bool {
+	if x != nil {
+		return x.FromStart
 	}
 	return false
 }
@@ -1343,7 +1389,10 @@ type ApproveJobRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
-	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// The name of the step whose question you are answering. The job continues whether you approve or reject a question.
+	// By default, the request applies to a hold by an operator or a budget, or else to the oldest open question.
+	Step          string `protobuf:"bytes,124,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1402,6 +1451,13 @@ func (x *ApproveJobRequest) GetValidateOnly() bool {
 func (x *ApproveJobRequest) GetNote() string {
 	if x != nil {
 		return x.Note
+	}
+	return ""
+}
+
+func (x *ApproveJobRequest) GetStep() string {
+	if x != nil {
+		return x.Step
 	}
 	return ""
 }
@@ -1474,7 +1530,10 @@ type RejectJobRequest struct {
 	CheckpointJson string `protobuf:"bytes,122,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
 	// Why you are rejecting the job. Corvo stores the note on the job. With `revise`, the worker also receives it as
 	// `revision_note`.
-	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
+	// The name of the step whose question you are answering. The job continues whether you approve or reject a question.
+	// By default, the request applies to a hold by an operator or a budget, or else to the oldest open question.
+	Step          string `protobuf:"bytes,124,opt,name=step,proto3" json:"step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1554,6 +1613,13 @@ func (x *RejectJobRequest) GetCheckpointJson() string {
 func (x *RejectJobRequest) GetNote() string {
 	if x != nil {
 		return x.Note
+	}
+	return ""
+}
+
+func (x *RejectJobRequest) GetStep() string {
+	if x != nil {
+		return x.Step
 	}
 	return ""
 }
@@ -2088,7 +2154,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xf8\x0f\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xd9\x10\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2147,7 +2213,12 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrl\x124\n" +
 	"\tartifacts\x18\x99\x01 \x03(\v2\x15.corvo.v1.JobArtifactR\tartifacts\x12#\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMsB\r\n" +
+	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\x1e\n" +
+	"\n" +
+	"step_count\x18\xa0\x01 \x01(\rR\tstepCount\x12 \n" +
+	"\vparent_step\x18\xa1\x01 \x01(\tR\n" +
+	"parentStep\x12\x1d\n" +
+	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspendedB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -2165,12 +2236,15 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"f\n" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x86\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcb\x01\n" +
 	"\x0fRetryJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12$\n" +
+	"\tfrom_step\x18x \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1d\n" +
+	"\n" +
+	"from_start\x18y \x01(\bR\tfromStart:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
 	"\x10CancelJobRequest\x12\x1d\n" +
@@ -2188,15 +2262,16 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"1\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9f\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbc\x01\n" +
 	"\x11ApproveJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"4\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x1b\n" +
+	"\x04step\x18| \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x04step\"4\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa2\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbf\x02\n" +
 	"\x10RejectJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2205,7 +2280,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06revise\x18x \x01(\bR\x06revise\x12.\n" +
 	"\fpayload_json\x18y \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x124\n" +
 	"\x0fcheckpoint_json\x18z \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x1b\n" +
-	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note\x12\x1b\n" +
+	"\x04step\x18| \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x04step:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
 	"\x0eMoveJobRequest\x12\x1d\n" +

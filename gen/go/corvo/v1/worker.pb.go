@@ -1841,9 +1841,15 @@ type FetchResponse struct {
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, or 0 for no limit.
-	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
+	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
+	// have, call `ListSteps` to get the changes.
+	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
+	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
+	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
+	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FetchResponse) Reset() {
@@ -1984,6 +1990,20 @@ func (x *FetchResponse) GetFlow() *Flow {
 func (x *FetchResponse) GetTimeLimitMs() int64 {
 	if x != nil {
 		return x.TimeLimitMs
+	}
+	return 0
+}
+
+func (x *FetchResponse) GetStepsCursor() string {
+	if x != nil {
+		return x.StepsCursor
+	}
+	return ""
+}
+
+func (x *FetchResponse) GetAttemptsBefore() int32 {
+	if x != nil {
+		return x.AttemptsBefore
 	}
 	return 0
 }
@@ -2145,9 +2165,15 @@ type FetchBatchJob struct {
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, or 0 for no limit.
-	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
+	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
+	// have, call `ListSteps` to get the changes.
+	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
+	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
+	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
+	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FetchBatchJob) Reset() {
@@ -2288,6 +2314,20 @@ func (x *FetchBatchJob) GetFlow() *Flow {
 func (x *FetchBatchJob) GetTimeLimitMs() int64 {
 	if x != nil {
 		return x.TimeLimitMs
+	}
+	return 0
+}
+
+func (x *FetchBatchJob) GetStepsCursor() string {
+	if x != nil {
+		return x.StepsCursor
+	}
+	return ""
+}
+
+func (x *FetchBatchJob) GetAttemptsBefore() int32 {
+	if x != nil {
+		return x.AttemptsBefore
 	}
 	return 0
 }
@@ -4858,8 +4898,11 @@ type HeartbeatJobResponse struct {
 	// The earliest time at which the extended lease can expire, according to the server's clock. Server downtime extends
 	// the lease further. This field is not set if a budget has held or cancelled the job.
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
+	// have, call `ListSteps` to get the changes.
+	StepsCursor   string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatJobResponse) Reset() {
@@ -4918,6 +4961,13 @@ func (x *HeartbeatJobResponse) GetLeaseExpiresAt() *timestamppb.Timestamp {
 		return x.LeaseExpiresAt
 	}
 	return nil
+}
+
+func (x *HeartbeatJobResponse) GetStepsCursor() string {
+	if x != nil {
+		return x.StepsCursor
+	}
+	return ""
 }
 
 // The result of `Heartbeat`.
@@ -5556,7 +5606,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xec\x04\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x05\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -5575,7 +5625,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\breleases\x18y \x01(\rR\breleases\x12!\n" +
 	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent\x12#\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
+	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
+	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\x02\n" +
 	"\x11FetchBatchRequest\x12(\n" +
 	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
 	"\tworker_id\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12%\n" +
@@ -5587,7 +5639,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
-	"\v_free_slots\"\xec\x04\n" +
+	"\v_free_slots\"\xba\x05\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -5605,7 +5657,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent\x12\x1c\n" +
 	"\tstart_now\x18\x88\x01 \x01(\bR\bstartNow\x12#\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
-	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
+	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -5857,12 +5911,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x1aU\n" +
 	"\tJobsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x122\n" +
-	"\x05value\x18\x02 \x01(\v2\x1c.corvo.v1.HeartbeatJobUpdateR\x05value:\x028\x01:\x06\x9a\xb5\x18\x02\b\x01\"\xc5\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x1c.corvo.v1.HeartbeatJobUpdateR\x05value:\x028\x01:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x01\n" +
 	"\x14HeartbeatJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x16\n" +
 	"\x06reason\x18d \x01(\tR\x06reason\x12'\n" +
 	"\x0fbudget_exceeded\x18e \x01(\bR\x0ebudgetExceeded\x12D\n" +
-	"\x10lease_expires_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x02\n" +
+	"\x10lease_expires_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12\"\n" +
+	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x02\n" +
 	"\x11HeartbeatResponse\x12C\n" +
 	"\x04jobs\x18\x01 \x03(\v2%.corvo.v1.HeartbeatResponse.JobsEntryB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x04jobs\x12D\n" +
 	"\x10lease_expires_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12\x14\n" +

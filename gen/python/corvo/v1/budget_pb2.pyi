@@ -24,6 +24,7 @@ class Budget(_message.Message):
     EXCEEDED_FIELD_NUMBER: _ClassVar[int]
     RESETS_AT_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    RESERVED_USD_FIELD_NUMBER: _ClassVar[int]
     id: str
     scope: str
     target: str
@@ -35,7 +36,8 @@ class Budget(_message.Message):
     exceeded: bool
     resets_at: _timestamp_pb2.Timestamp
     namespace: str
-    def __init__(self, id: _Optional[str] = ..., scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., spent_usd: _Optional[float] = ..., exceeded: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., namespace: _Optional[str] = ...) -> None: ...
+    reserved_usd: float
+    def __init__(self, id: _Optional[str] = ..., scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., spent_usd: _Optional[float] = ..., exceeded: _Optional[bool] = ..., resets_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., namespace: _Optional[str] = ..., reserved_usd: _Optional[float] = ...) -> None: ...
 
 class ListBudgetsRequest(_message.Message):
     __slots__ = ()

@@ -47,6 +47,9 @@ class EventType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EVENT_TYPE_QUEUE_DELETED: _ClassVar[EventType]
     EVENT_TYPE_QUEUE_LIMITS_CHANGED: _ClassVar[EventType]
     EVENT_TYPE_WEBHOOK_TEST: _ClassVar[EventType]
+    EVENT_TYPE_SUSPENDED: _ClassVar[EventType]
+    EVENT_TYPE_RESUMED: _ClassVar[EventType]
+    EVENT_TYPE_SIGNALLED: _ClassVar[EventType]
 EVENT_TYPE_UNSPECIFIED: EventType
 EVENT_TYPE_ENQUEUED: EventType
 EVENT_TYPE_STARTED: EventType
@@ -82,6 +85,9 @@ EVENT_TYPE_QUEUE_CLEARED: EventType
 EVENT_TYPE_QUEUE_DELETED: EventType
 EVENT_TYPE_QUEUE_LIMITS_CHANGED: EventType
 EVENT_TYPE_WEBHOOK_TEST: EventType
+EVENT_TYPE_SUSPENDED: EventType
+EVENT_TYPE_RESUMED: EventType
+EVENT_TYPE_SIGNALLED: EventType
 
 class ListEventsRequest(_message.Message):
     __slots__ = ()

@@ -38,6 +38,7 @@ class ExplainReasonCode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EXPLAIN_REASON_CODE_WORKERS_BUSY: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_LIMIT: _ClassVar[ExplainReasonCode]
     EXPLAIN_REASON_CODE_SEQUENCE: _ClassVar[ExplainReasonCode]
+    EXPLAIN_REASON_CODE_WAITS_FOR_STEP: _ClassVar[ExplainReasonCode]
 EXPLAIN_REASON_CODE_UNSPECIFIED: ExplainReasonCode
 EXPLAIN_REASON_CODE_READY: ExplainReasonCode
 EXPLAIN_REASON_CODE_IN_LINE: ExplainReasonCode
@@ -62,6 +63,7 @@ EXPLAIN_REASON_CODE_HELD_BACK: ExplainReasonCode
 EXPLAIN_REASON_CODE_WORKERS_BUSY: ExplainReasonCode
 EXPLAIN_REASON_CODE_LIMIT: ExplainReasonCode
 EXPLAIN_REASON_CODE_SEQUENCE: ExplainReasonCode
+EXPLAIN_REASON_CODE_WAITS_FOR_STEP: ExplainReasonCode
 
 class ExplainReason(_message.Message):
     __slots__ = ()

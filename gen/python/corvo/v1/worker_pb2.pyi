@@ -349,6 +349,8 @@ class FetchResponse(_message.Message):
     TRACEPARENT_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
+    STEPS_CURSOR_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPTS_BEFORE_FIELD_NUMBER: _ClassVar[int]
     found: bool
     job_id: str
     queue: str
@@ -365,7 +367,9 @@ class FetchResponse(_message.Message):
     traceparent: str
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
+    steps_cursor: str
+    attempts_before: int
+    def __init__(self, found: _Optional[bool] = ..., job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ...) -> None: ...
 
 class FetchBatchRequest(_message.Message):
     __slots__ = ()
@@ -405,6 +409,8 @@ class FetchBatchJob(_message.Message):
     START_NOW_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
     TIME_LIMIT_MS_FIELD_NUMBER: _ClassVar[int]
+    STEPS_CURSOR_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPTS_BEFORE_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
     payload_json: str
@@ -421,7 +427,9 @@ class FetchBatchJob(_message.Message):
     start_now: bool
     flow: _flow_pb2.Flow
     time_limit_ms: int
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ...) -> None: ...
+    steps_cursor: str
+    attempts_before: int
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., payload_json: _Optional[str] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., lease_duration: _Optional[int] = ..., checkpoint_json: _Optional[str] = ..., tags_json: _Optional[str] = ..., agent: _Optional[_Union[AgentState, _Mapping]] = ..., fence: _Optional[int] = ..., revision_note: _Optional[str] = ..., releases: _Optional[int] = ..., traceparent: _Optional[str] = ..., start_now: _Optional[bool] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., steps_cursor: _Optional[str] = ..., attempts_before: _Optional[int] = ...) -> None: ...
 
 class FetchBatchResponse(_message.Message):
     __slots__ = ()
@@ -888,11 +896,13 @@ class HeartbeatJobResponse(_message.Message):
     REASON_FIELD_NUMBER: _ClassVar[int]
     BUDGET_EXCEEDED_FIELD_NUMBER: _ClassVar[int]
     LEASE_EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    STEPS_CURSOR_FIELD_NUMBER: _ClassVar[int]
     status: str
     reason: str
     budget_exceeded: bool
     lease_expires_at: _timestamp_pb2.Timestamp
-    def __init__(self, status: _Optional[str] = ..., reason: _Optional[str] = ..., budget_exceeded: _Optional[bool] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    steps_cursor: str
+    def __init__(self, status: _Optional[str] = ..., reason: _Optional[str] = ..., budget_exceeded: _Optional[bool] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., steps_cursor: _Optional[str] = ...) -> None: ...
 
 class HeartbeatResponse(_message.Message):
     __slots__ = ()

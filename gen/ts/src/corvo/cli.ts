@@ -235,6 +235,8 @@ export const methods = {
   ]},
   retryJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/retry","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","By default, a dead or cancelled job continues after its completed steps."]},
+    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","This is the default for a completed job."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -247,6 +249,7 @@ export const methods = {
   approveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/approve","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
+    {"name":"step","kind":"text","help":["The name of the step whose question you are answering.","The job continues whether you approve or reject a question.","By default, the request applies to a hold by an operator or a budget, or else to the oldest open question."]},
   ]},
   rejectJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/reject","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -254,6 +257,7 @@ export const methods = {
     {"name":"payload","kind":"json","help":["A replacement payload, as JSON.","It requires {revise}.","If you omit it, the job keeps its payload."]},
     {"name":"checkpoint","kind":"json","help":["A replacement checkpoint, as JSON.","It requires {revise}.","If you omit it, the job keeps its checkpoint."]},
     {"name":"note","kind":"text","help":["Why you are rejecting the job.","Corvo stores the note on the job.","With {revise}, the worker also receives it as revision_note."]},
+    {"name":"step","kind":"text","help":["The name of the step whose question you are answering.","The job continues whether you approve or reject a question.","By default, the request applies to a hold by an operator or a budget, or else to the oldest open question."]},
   ]},
   moveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/move","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -569,6 +573,15 @@ export const methods = {
     {"name":"write_rps","kind":"number","optional":true,"help":["The sustained number of write requests allowed per second."]},
     {"name":"write_burst","kind":"number","optional":true,"min":1,"help":["The number of write requests allowed in a burst, before the per-second limit applies."]},
   ]},
+  appendOutput: {"routes":[{"verb":"POST","path":"/api/v1/output","hasBody":true}],"hasDryRun":true,"rowsField":"results","fields":[
+    {"name":"chunks","kind":"object","repeated":true,"required":true,"help":["One chunk for each job.","Together they can have up to 10,000 entries."]},
+  ]},
+  createJobToken: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/tokens","hasBody":true}],"isRead":true,"fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"ttl_ms","kind":"milliseconds","min":0,"max":86400000,"help":["How long the token is valid.","The default is 15 minutes, and the maximum is 24 hours."]},
+    {"name":"logs","kind":"bool","help":["Lets the token read the job's log lines too.","By default it reads all other kinds of entries."]},
+    {"name":"signals","kind":"text","repeated":true,"help":["The names of the signals that the token may send to the job.","By default it may send none."]},
+  ]},
   putSchedule: {"routes":[{"verb":"PUT","path":"/api/v1/schedules/{name}","hasBody":true},{"verb":"POST","path":"/api/v1/schedules","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule."]},
     {"name":"cron","kind":"text","required":true,"help":["When the schedule runs.","This is usually a cron expression with five fields (minute, hour, day of month, month and day of week), such as 30 2 * * *.","A sixth field at the start gives the seconds."]},
@@ -634,6 +647,20 @@ export const methods = {
   getDemand: {"routes":[{"verb":"GET","path":"/api/v1/demand","hasBody":false}],"isRead":true,"fields":[
     {"name":"queues","kind":"text","repeated":true,"required":true,"help":["The queues to count, from 1 to 100.","A queue that does not exist counts as 0."]},
     {"name":"max","kind":"integer","min":0,"max":10000,"help":["The most jobs with limits or a group that runnable counts, up to 10,000.","The default is 1,000."]},
+  ]},
+  writeSteps: {"routes":[{"verb":"POST","path":"/api/v1/steps","hasBody":true}],"hasDryRun":true,"rowsField":"results","fields":[
+    {"name":"updates","kind":"object","repeated":true,"required":true,"help":["One update for each job.","Together they can have up to 10,000 steps."]},
+  ]},
+  listSteps: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/steps","hasBody":false}],"isRead":true,"rowsField":"steps","fields":[
+    {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
+    {"name":"cursor","kind":"text","help":["Shows only the records that have changed since the response that had this cursor.","By default you get all records."]},
+  ]},
+  signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+    {"name":"job_id","kind":"text","help":["The ID of the job."]},
+    {"name":"queue","kind":"text","help":["The queue of the job that holds {unique_key}."]},
+    {"name":"unique_key","kind":"text","help":["The unique key with which the job was enqueued."]},
+    {"name":"name","kind":"text","required":true,"help":["The signal's name, for example paid."]},
+    {"name":"value","kind":"json","help":["The value that the waiting step receives, as JSON.","It has the same size limit as a payload.","The default is true."]},
   ]},
   setRetention: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/retention","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},

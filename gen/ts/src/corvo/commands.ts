@@ -10,8 +10,10 @@ import { ClusterService } from "./v1/cluster_pb.js";
 import { LimitService } from "./v1/limit_pb.js";
 import { StatsService } from "./v1/stats_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
+import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StepService } from "./v1/step_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
@@ -110,6 +112,9 @@ export enum Verb {
   SET_RETENTION = 108,
   REMOVE_RETENTION = 109,
   SET_TEXT_INDEX = 110,
+  WRITE_STEPS = 111,
+  SIGNAL = 112,
+  APPEND_OUTPUT = 113,
 }
 
 /** The methods that have the `command` option. */
@@ -169,6 +174,7 @@ export const commandTable = [
   { verb: Verb.CREATE_NAMESPACE, method: NamespaceService.method.createNamespace, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_NAMESPACE, method: NamespaceService.method.deleteNamespace, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_NAMESPACE_RATE_LIMIT, method: NamespaceService.method.setNamespaceRateLimit, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.APPEND_OUTPUT, method: OutputService.method.appendOutput, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.PUT_SCHEDULE, method: ScheduleService.method.putSchedule, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DECLARE_SCHEDULES, method: ScheduleService.method.declareSchedules, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DELETE_SCHEDULE_SET, method: ScheduleService.method.deleteScheduleSet, addsJobs: false, mayNeedArchive: false },
@@ -179,6 +185,8 @@ export const commandTable = [
   { verb: Verb.SET_GROUP_WEIGHT, method: SchedulingService.method.setGroupWeight, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_GROUP_DEPTH_LIMIT, method: SchedulingService.method.setGroupDepthLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_AGEING, method: SchedulingService.method.setAgeing, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.WRITE_STEPS, method: StepService.method.writeSteps, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SIGNAL, method: StepService.method.signalJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.SET_RETENTION, method: StorageService.method.setRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REMOVE_RETENTION, method: StorageService.method.removeRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_TEXT_INDEX, method: StorageService.method.setTextIndex, addsJobs: false, mayNeedArchive: false },

@@ -35,7 +35,10 @@ export const eventTypes = [
   "queue_cleared",
   "queue_deleted",
   "queue_limits_changed",
-  "webhook_test"
+  "webhook_test",
+  "suspended",
+  "resumed",
+  "signalled"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -74,4 +77,7 @@ export const EventType = {
   queueDeleted: 31,
   queueLimitsChanged: 32,
   webhookTest: 33,
+  suspended: 34,
+  resumed: 35,
+  signalled: 36,
 } as const;

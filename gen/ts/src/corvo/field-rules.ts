@@ -224,6 +224,7 @@ export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
 export const RetryJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
+  fromStep: { ...noRules, maxLength: 255 },
 }))();
 
 export const CancelJobRequestRules = /*@__PURE__*/ (() => ({
@@ -242,6 +243,7 @@ export const ApproveJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   note: { ...noRules, maxLength: 4096, names: 1 },
+  step: { ...noRules, maxLength: 255 },
 }))();
 
 export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
@@ -250,6 +252,7 @@ export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
   payloadJson: { ...noRules, payload: true, jsonText: true },
   checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
   note: { ...noRules, maxLength: 4096 },
+  step: { ...noRules, maxLength: 255 },
 }))();
 
 export const MoveJobRequestRules = /*@__PURE__*/ (() => ({
@@ -569,6 +572,20 @@ export const SetNamespaceRateLimitRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
+export const AppendOutputRequestRules = /*@__PURE__*/ (() => ({
+  chunks: { ...noRules, required: true, maxItems: 1000 },
+}))();
+
+export const ReadOutputRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+}))();
+
+export const CreateJobTokenRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  ttlMs: { ...noRules, min: 0, max: 86400000 },
+  signals: { ...noRules, maxItems: 16, items: { ...noRules, required: true, maxLength: 255 } },
+}))();
+
 export const PutScheduleRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   cron: { ...noRules, required: true, maxLength: 255, format: 6 },
@@ -652,6 +669,23 @@ export const ListGroupsRequestRules = /*@__PURE__*/ (() => ({
 export const GetDemandRequestRules = /*@__PURE__*/ (() => ({
   queues: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
   max: { ...noRules, min: 0, max: 10000 },
+}))();
+
+export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
+  updates: { ...noRules, required: true, maxItems: 1000 },
+}))();
+
+export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
+export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  name: { ...noRules, required: true, maxLength: 255 },
+  valueJson: { ...noRules, payload: true, jsonText: true },
+  requestId: { ...noRules, maxLength: 128 },
 }))();
 
 export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
@@ -834,6 +868,17 @@ export const JobOptionsRules = /*@__PURE__*/ (() => ({
   timeLimitMs: { ...noRules, min: 0, max: 86400000 },
 }))();
 
+export const OutputChunkRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  entries: { ...noRules, required: true, maxItems: 10000 },
+}))();
+
+export const StepUpdateRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  steps: { ...noRules, maxItems: 10000 },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
 export const ChainStepRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, required: true, maxLength: 255, names: 2 },
   payloadJson: { ...noRules, payload: true, jsonText: true },
@@ -849,4 +894,34 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
   key: { ...noRules, required: true, maxLength: 255 },
   maxDelayMs: { ...noRules, min: 0, max: 31622400000 },
   size: { ...noRules, max: 1000 },
+}))();
+
+export const OutputEntryRules = /*@__PURE__*/ (() => ({
+  step: { ...noRules, maxLength: 255 },
+  dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
+  level: { ...noRules, words: ["debug","info","warn","error"] },
+}))();
+
+export const StepWriteRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255 },
+  reserveUsd: { ...noRules, min: 0, max: 1000000 },
+}))();
+
+export const SuspensionRules = /*@__PURE__*/ (() => ({
+  steps: { ...noRules, required: true, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
+  count: { ...noRules, max: 10000 },
+  limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const StepOutcomeRules = /*@__PURE__*/ (() => ({
+  resultJson: { ...noRules, payload: true, jsonText: true },
+  error: { ...noRules, truncateBytes: 4096 },
+  durationMs: { ...noRules, min: 0, max: 31622400000 },
+}))();
+
+export const StepWaitRules = /*@__PURE__*/ (() => ({
+  signals: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  steps: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
+  question: { ...noRules, maxLength: 4096 },
+  timeoutMs: { ...noRules, min: 0, max: 31622400000 },
 }))();

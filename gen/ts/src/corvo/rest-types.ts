@@ -114,6 +114,8 @@ export interface Responses {
   deleteNamespace: DeleteNamespaceResponse;
   getNamespaceRateLimit: GetNamespaceRateLimitResponse;
   setNamespaceRateLimit: SetNamespaceRateLimitResponse;
+  appendOutput: AppendOutputResponse;
+  createJobToken: CreateJobTokenResponse;
   putSchedule: PutScheduleResponse;
   declareSchedules: DeclareSchedulesResponse;
   deleteScheduleSet: DeleteScheduleSetResponse;
@@ -129,6 +131,9 @@ export interface Responses {
   setAgeing: SetAgeingResponse;
   listGroups: ListGroupsResponse;
   getDemand: GetDemandResponse;
+  writeSteps: WriteStepsResponse;
+  listSteps: ListStepsResponse;
+  signalJob: SignalJobResponse;
   setRetention: SetRetentionResponse;
   removeRetention: RemoveRetentionResponse;
   setTextIndex: SetTextIndexResponse;
@@ -332,6 +337,8 @@ export interface FetchResponse {
   traceparent?: string;
   flow?: Flow;
   time_limit_ms?: number;
+  steps_cursor?: string;
+  attempts_before?: number;
 }
 
 export interface FetchBatchResponse {
@@ -421,6 +428,9 @@ export interface Job {
   artifacts?: JobArtifact[];
   flow?: Flow;
   time_limit_ms?: number;
+  step_count?: number;
+  parent_step?: string;
+  suspended?: boolean;
 }
 
 export interface BulkGetJobsResponse {
@@ -583,6 +593,7 @@ export interface Budget {
   exceeded: boolean;
   resets_at?: string;
   namespace?: string;
+  reserved_usd?: number;
 }
 
 export interface DeleteBudgetResponse {
@@ -927,6 +938,15 @@ export interface SetNamespaceRateLimitResponse {
   status: string;
 }
 
+export interface AppendOutputResponse {
+  results: OutputChunkResult[];
+}
+
+export interface CreateJobTokenResponse {
+  token: string;
+  expires_at: string;
+}
+
 export interface PutScheduleResponse {
   id: string;
   name: string;
@@ -1011,6 +1031,25 @@ export interface GetDemandResponse {
   active: number;
   runnable: number;
   demand: number;
+}
+
+export interface WriteStepsResponse {
+  results: StepUpdateResult[];
+}
+
+export interface ListStepsResponse {
+  steps: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  restarted?: boolean;
+  unread_signals?: UnreadSignal[];
+  log_index?: number;
+}
+
+export interface SignalJobResponse {
+  job_id: string;
+  step?: string;
 }
 
 export interface SetRetentionResponse {
@@ -1167,6 +1206,8 @@ export interface FetchBatchJob {
   start_now?: boolean;
   flow?: Flow;
   time_limit_ms?: number;
+  steps_cursor?: string;
+  attempts_before?: number;
 }
 
 export interface HeartbeatJobResponse {
@@ -1174,6 +1215,7 @@ export interface HeartbeatJobResponse {
   reason?: string;
   budget_exceeded?: boolean;
   lease_expires_at?: string;
+  steps_cursor?: string;
 }
 
 export interface JobError {
@@ -1489,6 +1531,10 @@ export interface RateLimit {
   write_burst?: number;
 }
 
+export interface OutputChunkResult {
+  error?: FrameError;
+}
+
 export interface EnqueueRequest {
   queue?: string;
   payload?: unknown;
@@ -1532,6 +1578,52 @@ export interface Group {
   pending: number;
   active: number;
   unfinished: number;
+}
+
+export interface StepUpdateResult {
+  error?: FrameError;
+  state?: string;
+  steps?: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  attempts_left?: number;
+  retry_after_ms?: number;
+}
+
+export interface StepRecord {
+  name: string;
+  kind: string;
+  state: string;
+  result?: unknown;
+  error?: string;
+  error_reason?: string;
+  after_version?: number;
+  created_version?: number;
+  finished_version?: number;
+  started_at?: string;
+  finished_at?: string;
+  attempt?: number;
+  signals?: string[];
+  steps?: string[];
+  question?: string;
+  deadline?: string;
+  trigger?: string;
+  trigger_name?: string;
+  approved?: boolean;
+  actor?: string;
+  note?: string;
+  child_job_id?: string;
+  detached?: boolean;
+  usage?: UsageReport;
+  reserved_usd?: number;
+  cost_estimated?: boolean;
+}
+
+export interface UnreadSignal {
+  name: string;
+  value?: unknown;
+  sent_at?: string;
 }
 
 export interface Subscription {
@@ -1598,6 +1690,14 @@ export interface AttentionList {
   items?: Attention[];
 }
 
+export interface FrameError {
+  code?: string;
+  message?: string;
+  reason?: string;
+  field?: string;
+  retry_after_ms?: number;
+}
+
 export interface AgentConfig {
   max_iterations?: number;
   max_cost_usd?: number;
@@ -1615,6 +1715,16 @@ export interface JobEnding {
   result?: unknown;
   error?: string;
   attempts?: number;
+}
+
+export interface UsageReport {
+  input_tokens?: number;
+  output_tokens?: number;
+  cache_creation_tokens?: number;
+  cache_read_tokens?: number;
+  model?: string;
+  provider?: string;
+  cost_usd?: number;
 }
 
 export interface Subscriber {

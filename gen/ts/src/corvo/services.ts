@@ -17,8 +17,10 @@ import { LimitService } from "./v1/limit_pb.js";
 import { StatsService } from "./v1/stats_pb.js";
 import { LiveService } from "./v1/live_pb.js";
 import { NamespaceService } from "./v1/namespace_pb.js";
+import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StepService } from "./v1/step_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
 import { SubscriptionService } from "./v1/subscription_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
@@ -45,8 +47,10 @@ export const services: readonly DescService[] = [
   StatsService,
   LiveService,
   NamespaceService,
+  OutputService,
   ScheduleService,
   SchedulingService,
+  StepService,
   StorageService,
   SubscriptionService,
   WebhookService,

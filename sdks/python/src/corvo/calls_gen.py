@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -96,6 +96,7 @@ from .types_gen import (
     NamespaceInfo,
     RateLimit,
     RateLimits,
+    JobToken,
     ScheduleInfo,
     ScheduleRun,
     QueueGroups,
@@ -174,6 +175,7 @@ from .types_gen import (
     decode_namespace_info,
     decode_rate_limit,
     decode_rate_limits,
+    decode_job_token,
     decode_schedule_info,
     decode_schedule_run,
     decode_queue_groups,
@@ -1374,7 +1376,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=id,
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -1473,7 +1475,7 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def retry(self, job_id: str, *, request_id: str | None = None) -> None:
+    async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job
@@ -1481,11 +1483,18 @@ class ClientBase(Calls):
 
         Args:
             job_id: The ID of the job.
+            from_step: Runs a finished job again from this step, by removing the step's record and the
+                records of all steps that followed it. By default, a dead or cancelled job continues after its
+                completed steps.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. This is
+                the default for a completed job.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RetryJobRequest(
             job_id=job_id,
+            from_step=from_step,
+            from_start=from_start,
         )
         await self._change(request, job_pb2.RetryJobResponse, request_id)
 
@@ -1528,23 +1537,27 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.HoldJobResponse, request_id)
 
-    async def approve(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    async def approve(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
         """Approves a held job, so that it can run.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            step: The name of the step whose question you are answering. The job continues whether you
+                approve or reject a question. By default, the request applies to a hold by an operator or a
+                budget, or else to the oldest open question.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ApproveJobRequest(
             job_id=job_id,
             note=note,
+            step=step,
         )
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
-    async def reject(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    async def reject(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
@@ -1552,12 +1565,16 @@ class ClientBase(Calls):
             job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
+            step: The name of the step whose question you are answering. The job continues whether you
+                approve or reject a question. By default, the request applies to a hold by an operator or a
+                budget, or else to the oldest open question.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RejectJobRequest(
             job_id=job_id,
             note=note,
+            step=step,
         )
         await self._change(request, job_pb2.RejectJobResponse, request_id)
 
@@ -1888,10 +1905,32 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "gap", "*"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "gap", "*"]) for item in convert.items("types", types)],
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)
+        return result
+
+    async def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+        """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
+        than the API key that created it, and stops working when that key is revoked.
+
+        Args:
+            job_id: The ID of the job.
+            ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
+            logs: Lets the token read the job's log lines too. By default it reads all other kinds of
+                entries.
+            signals: The names of the signals that the token may send to the job. By default it may send
+                none. The list can have at most 16 items.
+        """
+        request = output_pb2.CreateJobTokenRequest(
+            job_id=job_id,
+            ttl_ms=None if ttl is None else convert.duration_in("ttl", ttl, 1000),
+            logs=logs,
+            signals=None if signals is None else [item for item in convert.items("signals", signals)],
+        )
+        response = await self._connection.call(request, output_pb2.CreateJobTokenResponse)
+        result: JobToken = decode_job_token(response)
         return result
 
     async def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
@@ -2964,7 +3003,7 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def retry(self, job_id: str, *, request_id: str | None = None) -> None:
+    def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
         request fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job
@@ -2972,10 +3011,15 @@ class SyncClientBase(SyncCalls):
 
         Args:
             job_id: The ID of the job.
+            from_step: Runs a finished job again from this step, by removing the step's record and the
+                records of all steps that followed it. By default, a dead or cancelled job continues after its
+                completed steps.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. This is
+                the default for a completed job.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.retry(job_id, request_id=request_id))
+        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, request_id=request_id))
 
     def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If
@@ -3006,19 +3050,22 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.hold(job_id, note=note, request_id=request_id))
 
-    def approve(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    def approve(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
         """Approves a held job, so that it can run.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
+            step: The name of the step whose question you are answering. The job continues whether you
+                approve or reject a question. By default, the request applies to a hold by an operator or a
+                budget, or else to the oldest open question.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.approve(job_id, note=note, request_id=request_id))
+        return run(self._calls.approve(job_id, note=note, step=step, request_id=request_id))
 
-    def reject(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
+    def reject(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
@@ -3026,10 +3073,13 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
+            step: The name of the step whose question you are answering. The job continues whether you
+                approve or reject a question. By default, the request applies to a hold by an operator or a
+                budget, or else to the oldest open question.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.reject(job_id, note=note, request_id=request_id))
+        return run(self._calls.reject(job_id, note=note, step=step, request_id=request_id))
 
     def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.
@@ -3277,6 +3327,20 @@ class SyncClientBase(SyncCalls):
                 types. The list can have at most 100 items.
         """
         return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
+
+    def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+        """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
+        than the API key that created it, and stops working when that key is revoked.
+
+        Args:
+            job_id: The ID of the job.
+            ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
+            logs: Lets the token read the job's log lines too. By default it reads all other kinds of
+                entries.
+            signals: The names of the signals that the token may send to the job. By default it may send
+                none. The list can have at most 16 items.
+        """
+        return run(self._calls.create_job_token(job_id, ttl=ttl, logs=logs, signals=signals))
 
     def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
         """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three

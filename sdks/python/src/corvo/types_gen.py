@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -95,6 +95,7 @@ __all__ = [
     "NamespaceInfo",
     "RateLimit",
     "RateLimits",
+    "JobToken",
     "ScheduleInfo",
     "ScheduleRun",
     "QueueGroups",
@@ -113,7 +114,7 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step"]
 """A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
 """The state of a job."""
@@ -135,7 +136,7 @@ together from retrying together, use `full_jitter` (a random delay up to the exp
 (a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
 to unknown values.
 """
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test"]
+EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
@@ -1372,6 +1373,7 @@ class BudgetInfo:
         exceeded: True if the daily limit has been reached.
         resets_at: When the daily total resets, which is the next 00:00 UTC.
         namespace: The namespace whose jobs the budget covers. It is empty for a server-wide budget.
+        reserved_usd: The amount in US dollars that running steps have reserved and not yet spent.
     """
 
     id: str
@@ -1385,6 +1387,7 @@ class BudgetInfo:
     exceeded: bool
     resets_at: datetime | None
     namespace: str | None
+    reserved_usd: float
 
 
 def decode_budget_info(message: budget_pb2.Budget) -> BudgetInfo:
@@ -1400,6 +1403,7 @@ def decode_budget_info(message: budget_pb2.Budget) -> BudgetInfo:
         exceeded=message.exceeded,
         resets_at=message.resets_at.ToDatetime(UTC) if message.HasField("resets_at") else None,
         namespace=message.namespace or None,
+        reserved_usd=message.reserved_usd,
     )
 
 
@@ -2823,6 +2827,26 @@ def decode_rate_limits(message: namespace_pb2.GetNamespaceRateLimitResponse) -> 
 
 
 @dataclass(frozen=True, slots=True)
+class JobToken:
+    """A token for one job.
+
+    Attributes:
+        token: The token. Send it as a bearer token, or as the query parameter `token`.
+        expires_at: When the token expires.
+    """
+
+    token: str
+    expires_at: datetime | None
+
+
+def decode_job_token(message: output_pb2.CreateJobTokenResponse) -> JobToken:
+    return JobToken(
+        token=message.token,
+        expires_at=message.expires_at.ToDatetime(UTC) if message.HasField("expires_at") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class ScheduleInfo:
     """A schedule with its settings and statistics.
 
@@ -3270,6 +3294,11 @@ class JobInfo(Generic[Result]):
         artifacts: Links to the files that the job produced. The list is empty until the job has finished.
         flow: The job's limits, group and sequence, if it has any.
         time_limit: The longest time in seconds that one attempt may run, or 0 for no limit.
+        step_count: The number of steps that the job has recorded.
+        parent_step: The name of the parent's step that enqueued this job and receives its result, if there
+            is one.
+        suspended: True while the job is waiting for its steps, such as a sleep or a child job, without
+            occupying a worker.
     """
 
     id: str
@@ -3318,6 +3347,9 @@ class JobInfo(Generic[Result]):
     artifacts: list[Artifact]
     flow: Flow | None
     time_limit: float
+    step_count: int
+    parent_step: str | None
+    suspended: bool
 
     @property
     def payload(self) -> Any:
@@ -3394,6 +3426,9 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         artifacts=[decode_artifact(item) for item in message.artifacts],
         flow=decode_flow(message.flow) if message.HasField("flow") else None,
         time_limit=message.time_limit_ms / 1000,
+        step_count=message.step_count,
+        parent_step=message.parent_step or None,
+        suspended=message.suspended,
     )
 
 

@@ -34,6 +34,7 @@ export class BudgetReader extends Reader {
   hasResetsAt = false;
   namespaceStart = 0;
   namespaceEnd = 0;
+  reservedUsd = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -62,6 +63,7 @@ export class BudgetReader extends Reader {
     this.hasResetsAt = false;
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
+    this.reservedUsd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -257,6 +259,15 @@ export class BudgetReader extends Reader {
           this.namespaceEnd = pos += n;
           break;
         }
+        case 104: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          if (end - pos < 8) truncated(pos);
+          this.reservedUsd = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -279,6 +290,7 @@ export const BudgetTag = {
   exceeded: 808,
   resetsAt: 818,
   namespace: 826,
+  reservedUsd: 833,
 } as const;
 
 /** What `encodeBudget` writes. What is absent or zero is not written. */
@@ -294,6 +306,7 @@ export interface BudgetInit {
   exceeded?: boolean;
   resetsAt?: TimestampInit;
   namespace?: string | Uint8Array;
+  reservedUsd?: number;
 }
 
 let createdAtOfBudget = 0;
@@ -319,6 +332,7 @@ export function encodeBudget(w: Writer, init: BudgetInit): void {
     resetsAtOfBudget = endMessage(w, at);
   }
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 826, init.namespace);
+  if (init.reservedUsd !== undefined && (init.reservedUsd !== 0 || Object.is(init.reservedUsd, -0))) putDouble(w, 833, init.reservedUsd);
 }
 
 /** Reads corvo.v1.SetBudgetRequest. */

@@ -15,6 +15,9 @@ export class RetryJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  fromStepStart = 0;
+  fromStepEnd = 0;
+  fromStart = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -26,6 +29,9 @@ export class RetryJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.fromStepStart = 0;
+    this.fromStepEnd = 0;
+    this.fromStart = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -84,6 +90,40 @@ export class RetryJobRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 120: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fromStepEnd !== 0) this.hasUnknown = true;
+          this.fromStepStart = pos;
+          this.fromStepEnd = pos += n;
+          break;
+        }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.fromStart = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.fromStart = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -114,6 +154,8 @@ export const RetryJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
+  fromStep: 962,
+  fromStart: 968,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -121,12 +163,16 @@ export interface RetryJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  fromStep?: string | Uint8Array;
+  fromStart?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
 export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 962, init.fromStep);
+  if (init.fromStart !== undefined && init.fromStart) putBool(w, 968, init.fromStart);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -291,6 +337,8 @@ export class RejectJobRequestReader extends Reader {
   checkpointJsonEnd = 0;
   noteStart = 0;
   noteEnd = 0;
+  stepStart = 0;
+  stepEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -309,6 +357,8 @@ export class RejectJobRequestReader extends Reader {
     this.checkpointJsonEnd = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
+    this.stepStart = 0;
+    this.stepEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -437,6 +487,24 @@ export class RejectJobRequestReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
+        case 124: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepEnd !== 0) this.hasUnknown = true;
+          this.stepStart = pos;
+          this.stepEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -471,6 +539,7 @@ export const RejectJobRequestTag = {
   payloadJson: 970,
   checkpointJson: 978,
   note: 986,
+  step: 994,
 } as const;
 
 /** What `encodeRejectJobRequest` writes. What is absent or zero is not written. */
@@ -482,6 +551,7 @@ export interface RejectJobRequestInit {
   payloadJson?: string | Uint8Array;
   checkpointJson?: string | Uint8Array;
   note?: string | Uint8Array;
+  step?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.RejectJobRequest, without a length before them. */
@@ -492,6 +562,7 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
   if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 970, init.payloadJson);
   if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 978, init.checkpointJson);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
+  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 994, init.step);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

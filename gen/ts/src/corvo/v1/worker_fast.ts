@@ -3222,6 +3222,9 @@ export class FetchResponseReader extends Reader {
   timeLimitMs = -0;
   timeLimitMsLo = -0;
   timeLimitMsHi = -0;
+  stepsCursorStart = 0;
+  stepsCursorEnd = 0;
+  attemptsBefore = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3259,6 +3262,9 @@ export class FetchResponseReader extends Reader {
     this.timeLimitMs = 0;
     this.timeLimitMsLo = 0;
     this.timeLimitMsHi = 0;
+    this.stepsCursorStart = 0;
+    this.stepsCursorEnd = 0;
+    this.attemptsBefore = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3559,6 +3565,39 @@ export class FetchResponseReader extends Reader {
           }
           break;
         }
+        case 140: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepsCursorEnd !== 0) this.hasUnknown = true;
+          this.stepsCursorStart = pos;
+          this.stepsCursorEnd = pos += n;
+          break;
+        }
+        case 141: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attemptsBefore = b;
+          } else {
+            this.pos = pos;
+            this.attemptsBefore = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -3586,6 +3625,8 @@ export const FetchResponseTag = {
   traceparent: 1026,
   flow: 1074,
   timeLimitMs: 1080,
+  stepsCursor: 1122,
+  attemptsBefore: 1128,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -3606,6 +3647,8 @@ export interface FetchResponseInit {
   traceparent?: string | Uint8Array;
   flow?: FlowInit;
   timeLimitMs?: number | bigint;
+  stepsCursor?: string | Uint8Array;
+  attemptsBefore?: number;
 }
 
 let agentOfFetchResponse = 0;
@@ -3636,6 +3679,8 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
     flowOfFetchResponse = endMessage(w, at);
   }
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
+  if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
+  if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
 }
 
 /** Reads corvo.v1.FetchBatchRequest. */
@@ -3910,6 +3955,9 @@ export class FetchBatchJobReader extends Reader {
   timeLimitMs = -0;
   timeLimitMsLo = -0;
   timeLimitMsHi = -0;
+  stepsCursorStart = 0;
+  stepsCursorEnd = 0;
+  attemptsBefore = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3947,6 +3995,9 @@ export class FetchBatchJobReader extends Reader {
     this.timeLimitMs = 0;
     this.timeLimitMsLo = 0;
     this.timeLimitMsHi = 0;
+    this.stepsCursorStart = 0;
+    this.stepsCursorEnd = 0;
+    this.attemptsBefore = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4247,6 +4298,39 @@ export class FetchBatchJobReader extends Reader {
           }
           break;
         }
+        case 140: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepsCursorEnd !== 0) this.hasUnknown = true;
+          this.stepsCursorStart = pos;
+          this.stepsCursorEnd = pos += n;
+          break;
+        }
+        case 141: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attemptsBefore = b;
+          } else {
+            this.pos = pos;
+            this.attemptsBefore = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -4274,6 +4358,8 @@ export const FetchBatchJobTag = {
   startNow: 1088,
   flow: 1074,
   timeLimitMs: 1080,
+  stepsCursor: 1122,
+  attemptsBefore: 1128,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -4294,6 +4380,8 @@ export interface FetchBatchJobInit {
   startNow?: boolean;
   flow?: FlowInit;
   timeLimitMs?: number | bigint;
+  stepsCursor?: string | Uint8Array;
+  attemptsBefore?: number;
 }
 
 let agentOfFetchBatchJob = 0;
@@ -4324,6 +4412,8 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   }
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.startNow !== undefined && init.startNow) putBool(w, 1088, init.startNow);
+  if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
+  if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
 }
 
 /** Reads corvo.v1.FetchBatchResponse. */
@@ -10229,6 +10319,8 @@ export class HeartbeatJobResponseReader extends Reader {
   leaseExpiresAtStart = 0;
   leaseExpiresAtEnd = 0;
   hasLeaseExpiresAt = false;
+  stepsCursorStart = 0;
+  stepsCursorEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -10243,6 +10335,8 @@ export class HeartbeatJobResponseReader extends Reader {
     this.leaseExpiresAtStart = 0;
     this.leaseExpiresAtEnd = 0;
     this.hasLeaseExpiresAt = false;
+    this.stepsCursorStart = 0;
+    this.stepsCursorEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -10336,6 +10430,24 @@ export class HeartbeatJobResponseReader extends Reader {
           this.hasLeaseExpiresAt = true;
           break;
         }
+        case 140: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepsCursorEnd !== 0) this.hasUnknown = true;
+          this.stepsCursorStart = pos;
+          this.stepsCursorEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -10351,6 +10463,7 @@ export const HeartbeatJobResponseTag = {
   reason: 802,
   budgetExceeded: 808,
   leaseExpiresAt: 818,
+  stepsCursor: 1122,
 } as const;
 
 /** What `encodeHeartbeatJobResponse` writes. What is absent or zero is not written. */
@@ -10359,6 +10472,7 @@ export interface HeartbeatJobResponseInit {
   reason?: string | Uint8Array;
   budgetExceeded?: boolean;
   leaseExpiresAt?: TimestampInit;
+  stepsCursor?: string | Uint8Array;
 }
 
 let leaseExpiresAtOfHeartbeatJobResponse = 0;
@@ -10372,6 +10486,7 @@ export function encodeHeartbeatJobResponse(w: Writer, init: HeartbeatJobResponse
     encodeTimestamp(w, init.leaseExpiresAt);
     leaseExpiresAtOfHeartbeatJobResponse = endMessage(w, at);
   }
+  if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
 }
 
 /** Reads corvo.v1.HeartbeatResponse. */
