@@ -291,6 +291,8 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     startNow: r.startNow,
     flow: r.hasFlow ? fromBinary(FlowSchema, bytes.subarray(r.flowStart, r.flowEnd)) : undefined,
     timeLimitMs: BigInt(r.timeLimitMs),
+    stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
+    attemptsBefore: r.attemptsBefore,
   };
 }
 

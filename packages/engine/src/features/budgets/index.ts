@@ -267,6 +267,7 @@ function readBudget(s: State, tenant: Tenant, budget: BudgetRow, nowMs: number) 
     onExceed: onExceedNames[budget.onExceed],
     createdMs: budget.createdMs,
     spentUsd: usdOf(spentOnDay(budget, nowMs)),
+    reservedUsd: 0,
     exceeded: isSpent(budget, nowMs),
     resetsMs: budget.dailyLimit < 0 ? 0 : nextMidnightMs(nowMs),
     namespace,
