@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { adminKey, DevCluster, DevServer, runnerKey } from "./dev-servers.js";
 import type { Weather } from "./proxy.js";
 
-const dayMs = 86_400_000;
+export const dayMs = 86_400_000;
 
 /** The servers of a run, with a virtual clock and authentication, behind a network that can fail. */
 export class Bed {
@@ -56,6 +56,11 @@ export class Bed {
       .map(({ net }) => net.url)
       .reverse()
       .join(",");
+  }
+
+  /** The base URL of a running server's REST API. */
+  get apiUrl(): string {
+    return this.running.apiUrl;
   }
 
   /** Returns `host:port` of each server: of the server itself with `direct`, and otherwise of its network that can fail. */

@@ -34,6 +34,11 @@ export class DevServer {
     return server;
   }
 
+  /** The base URL of the REST API, bypassing the failing network. */
+  get apiUrl(): string {
+    return `http://127.0.0.1:${this.port}/api/v1`;
+  }
+
   get runs(): boolean {
     return this.child?.exitCode === null && this.child.signalCode === null;
   }
@@ -52,7 +57,7 @@ export class DevServer {
 
   /** Sends a request that does not go over the failing network. A body that is a string is sent as it is. */
   call(method: string, path: string, body?: unknown, namespace?: string): Promise<Response> {
-    return fetch(`http://127.0.0.1:${this.port}/api/v1/${path}`, {
+    return fetch(`${this.apiUrl}/${path}`, {
       method,
       headers: {
         "content-type": "application/json",

@@ -6,12 +6,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { reasons } from "@corvo/protocol";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { proving } from "../../tools/scale.js";
-import type { Bed } from "./bed.js";
+import { type Bed, dayMs } from "./bed.js";
 import type { Case, Step } from "./case.js";
 import { Deployment } from "./deployment.js";
 import { adminKey } from "./dev-servers.js";
 import { type Answer, type Driver, type Failure, ProcessDriver } from "./driver.js";
 import { OtherServer } from "./other-server.js";
+import { OutputPage } from "./output-page.js";
 import type { ProxyOptions } from "./real-proxies.js";
 import { difference, filled, type Scope } from "./values.js";
 
@@ -34,6 +35,22 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   /** Moves the server's clock. Workers are only waited for with `settle: true`. */
   advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
     bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
+  /** Moves the clock to the next midnight, so that daily budgets do not reset during the case. */
+  nextDay: (player) => own.advance(player, { ms: dayMs - (player.scope.nowMs % dayMs) }),
+  /** `[{ label, outcomes }]`: for each outcome in turn, waits until a program waits at the label, and gives it that outcome. */
+  async outcomes(player, { value }) {
+    for (const { label, outcomes } of value as { label: string; outcomes: unknown[] }[])
+      for (const outcome of outcomes) {
+        const { run } = await player.driver.event({ event: "waiting", label }, player.limitMs);
+        await player.must("finish", { run, outcome });
+      }
+  },
+  /** `{ id, token }`: opens a page that follows the job's output. */
+  async browse(player, { id, token }) {
+    player.page = await OutputPage.open(player.bed, String(id), String(token));
+  },
+  /** Returns what that page shows. */
+  page: async ({ page }) => page?.shown,
   /** Waits for an event of the driver. */
   async event({ driver, workers, limitMs }, wanted) {
     const event = await driver.event(wanted, limitMs);
@@ -225,7 +242,7 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
   const scope: Scope = {
     // The reason for which an ack, a release or a step of an unknown job is rejected, with any number of shards. A tenant
     // gets the same reason as for a finished job, so that it cannot learn when another tenant's job ends.
-    values: { unknownClaim: bed.namespace === undefined ? "NOT_FOUND" : "WRONG_STATE" },
+    values: { unknownClaim: bed.namespace === undefined ? "NOT_FOUND" : "WRONG_STATE", api: bed.apiUrl },
     nowMs: await bed.advance(0, false),
     // Large numbers test the server and not the driver, so one driver is enough.
     isLarge: proving && driver.name === "rest http/1.1",
@@ -272,6 +289,7 @@ class Player {
   private readonly scheduleSets = new Set<string>();
   readonly duplicatesBefore: number;
   otherServer: OtherServer | undefined;
+  page: OutputPage | undefined;
   private begun: Promise<Answer> | undefined;
   /** A handler blocks as long as this file exists: a blocked driver reads no requests. */
   private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
@@ -387,6 +405,7 @@ class Player {
   async end(): Promise<void> {
     this.unblock();
     this.otherServer?.close();
+    this.page?.close();
     for (const worker of this.workers) {
       await this.usualDriver.request("stop", { worker });
       await this.usualDriver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});

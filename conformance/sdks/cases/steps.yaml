@@ -1,0 +1,383 @@
+# Durable steps. The handlers run programs, which DRIVER.md describes. Jobs have three attempts, which is the default.
+- name: one worker slot runs a step, children, an approval, a signal and a sleep
+  steps:
+    - nextDay:
+    - budgets.set: { queue: =q, dailyUsd: 5 }
+    - enqueue: { queue: =q, payload: crows }
+      as: job
+    - signalJob: { id: $job.id, name: paid, value: true }
+    - work:
+        worker: =w
+        options: { concurrency: 1 }
+        handlers:
+          - { queue: =child, echo: true }
+          - queue: =q
+            program:
+              - { step: draft, reserveUsd: 0.1, program: [{ write: On crows }, { usage: { costUsd: 0.02 } }, { return: On crows }] }
+              - { callAll: translate, queue: =child, payloads: [{ to: de }, { to: fr }] }
+              - { approval: review, question: Publish?, timeoutMs: 86400000 }
+              - { waitFor: paid, timeoutMs: 3600000 }
+              - { sleep: embargo, ms: 1000 }
+    - &held { job: { id: $job.id }, gives: { state: held }, eventually: true }
+    - approve: { id: $job.id, note: fine }
+    - &suspended { job: { id: $job.id }, gives: { state: scheduled }, eventually: true }
+    - advance: 1000
+    - output: { id: $job.id }
+      gives:
+        entries:
+          - { seq: 1, kind: text, step: draft, text: On crows, reset: true }
+          - { seq: 2, kind: question, step: review, text: Publish? }
+          - { seq: 3, kind: end, state: completed }
+    - finished: { id: $job.id }
+      gives:
+        attempt: 1
+        costUsd: 0.02
+        result: [On crows, [{ to: de }, { to: fr }], { approved: true, timedOut: false, actor: admin, note: fine }, true, null]
+    - steps: { id: $job.id }
+      gives:
+        unreadSignals: []
+        steps:
+          - { name: draft, kind: run, state: completed, result: On crows }
+          - { name: translate/0, kind: call, childJobId: $any }
+          - { name: translate/1, kind: call, result: { to: fr } }
+          - { name: review, kind: wait }
+          - { name: paid, kind: wait }
+          - { name: embargo, kind: wait }
+    - { taken: { event: started, job: { id: $job.id } }, gives: { count: 1..4 } }
+    - { taken: { event: ran, key: "${job.id}/1/draft" }, gives: { count: 1 } }
+    - budgets.list:
+      gives: { budgets: [{ spentUsd: 0.02, reservedUsd: 0 }] }
+
+- name: every step has its own attempts
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ $times: 5, step: "s${i}", program: [{ wait: "s${i}" }] }] }] }
+    - &enqueue { enqueue: { queue: =q, payload: 1, options: { backoff: none } }, as: job }
+    - outcomes: [{ $times: 5, label: "s${i}", outcomes: [{ throw: once }, { throw: twice }, { return: $i }] }]
+    - finished: { id: $job.id }
+      gives: { state: completed, result: [0, 1, 2, 3, 4], attempt: 11, errors: [{ $times: 10, error: /once|twice/ }] }
+    - { taken: { event: ran }, gives: { count: 15 } }
+
+- name: a retry continues at the failed step, or at the step that it names
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: a }, { step: b, program: [{ wait: b }] }, { step: c }] }] }
+    - *enqueue
+    - outcomes: [{ label: b, outcomes: [{ $times: 3, throw: broken }] }]
+    - finished: { id: $job.id }
+      gives: { state: dead, attempt: 3, errors: [{ $times: 3, error: /broken/ }] }
+    - { taken: { event: ran, step: a }, gives: { count: 1 } }
+    - { taken: { event: ran, step: b }, gives: { count: 3 } }
+    - &nothingElseRan { taken: { event: ran }, gives: { count: 0 } }
+    - retry: { id: $job.id }
+    - outcomes: [{ label: b, outcomes: [{ return: fixed }] }]
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, fixed, null] } }
+    - &bRan { taken: { event: ran, step: b }, gives: { count: 1 } }
+    - &cRan { taken: { event: ran, step: c }, gives: { count: 1 } }
+    - *nothingElseRan
+    - retry: { id: $job.id, fromStep: b }
+    - outcomes: [{ label: b, outcomes: [{ return: again }] }]
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, again, null] } }
+    - *bRan
+    - *cRan
+    - *nothingElseRan
+    - retry: { id: $job.id, fromStart: true }
+    - outcomes: [{ label: b, outcomes: [{ return: anew }] }]
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, anew, null] } }
+    - { taken: { event: ran }, gives: { count: 3 } }
+
+- name: waits take signals in order, and a wait that has timed out takes none
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ $times: 3, waitFor: "w${i}", signal: message, timeoutMs: 5000 }] }]
+    - { enqueue: { queue: =q, payload: 1, options: { uniqueKey: order } }, as: job }
+    - *suspended
+    - pauseQueue: { queue: =q }
+    - advance: 5000
+    - signalJob: { id: $job.id, name: message, value: x }
+    - signalJob: { queue: =q, uniqueKey: order, name: message, value: "y" }
+    - signalJob: { id: $job.id, name: message, value: z }
+    - resumeQueue: { queue: =q }
+    - { finished: { id: $job.id }, gives: { state: completed, result: [null, x, "y"] } }
+    - { steps: { id: $job.id }, gives: { unreadSignals: [{ name: message, value: z }] } }
+    - { signalJob: { id: $job.id, name: message, value: late }, fails: WRONG_STATE }
+
+- name: a parent of 300 children wakes once, and gets their results in order
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, echo: true }
+          - { queue: =q, program: [{ callAll: part, queue: =child, payloads: [{ $times: 300, n: $i }] }] }
+    - *enqueue
+    - { finished: { id: $job.id }, gives: { state: completed, result: [[{ $times: 300, n: $i }]] } }
+    - { taken: { event: started, job: { id: $job.id } }, gives: { count: 1..2 } }
+
+- name: "a sleeping job wakes on time on new code, which {does}"
+  each:
+    - { does: runs an added step, added: { step: vat }, runs: 1 }
+    - { does: skips a patched step, added: { patched: with-vat, program: [{ step: vat }] }, runs: 0 }
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ sleep: month, ms: 2592000000 }] }] }
+    - *enqueue
+    - *suspended
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - advance: 2591999999
+    - work: { worker: =w, handlers: [{ queue: =q, program: [$added, { sleep: month, ms: 2592000000 }] }] }
+    - { job: { id: $job.id }, gives: { state: scheduled } }
+    - advance: 1
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1 } }
+    - { taken: { event: ran, step: vat }, gives: { count: $runs } }
+    - *enqueue
+    - event: { event: ran, key: "${job.id}/1/vat" }
+
+- name: a step that has become another kind fails the attempt
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ sleep: pause, until: $now+1000 }] }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - *suspended
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - advance: 1000
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: pause }] }] }
+    - job: { id: $job.id }
+      gives: { state: retrying, errors: [{ error: "/^(?=.*STEP_CHANGED)(?=.*pause)/" }] }
+      eventually: true
+    - *nothingElseRan
+
+- name: cancelling a parent cancels its descendants, but not a detached child
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =q, program: [{ start: audit, queue: =free, payload: 1, detached: true }, { call: child, queue: =child, payload: 2 }] }
+          - { queue: =child, program: [{ call: grandchild, queue: =grandchild, payload: 3 }] }
+          - { queue: =grandchild, program: [{ approval: review, question: Sure? }] }
+          - { queue: =free, program: [{ waitFor: go }] }
+    - *enqueue
+    - { event: { event: started, job: { queue: =free } }, as: free }
+    - { event: { event: started, job: { queue: =child } }, as: child }
+    - { event: { event: started, job: { queue: =grandchild } }, as: grandchild }
+    - *suspended
+    - { job: { id: $child.job.id }, gives: { state: scheduled, parentId: $job.id }, eventually: true }
+    - { job: { id: $grandchild.job.id }, gives: { state: held }, eventually: true }
+    - cancel: { id: $job.id }
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - { finished: { id: $child.job.id }, gives: { state: cancelled } }
+    - { finished: { id: $grandchild.job.id }, gives: { state: cancelled } }
+    - signalJob: { id: $free.job.id, name: go, value: 7 }
+    - { finished: { id: $free.job.id }, gives: { state: completed, result: [7] } }
+
+- name: twenty parallel jobs that reserve $1 each stay within a budget of $5
+  steps:
+    - nextDay:
+    - budgets.set: { queue: =q, dailyUsd: 5, onExceed: hold }
+    - flood: { queue: =q, count: 20 }
+    - work:
+        worker: =w
+        options: { concurrency: 20 }
+        handlers: [{ queue: =q, program: [{ step: ask, reserveUsd: 1, program: [{ usage: { costUsd: 1 } }, { wait: ask }] }] }]
+    - { search: { filter: { queue: =q, state: [scheduled] } }, gives: { ids: { length: 15 } }, eventually: true }
+    - budgets.list:
+      gives: { budgets: [{ spentUsd: 0, reservedUsd: 5 }] }
+    - outcomes: [{ label: ask, outcomes: [{ $times: 5, return: 1 }] }]
+    - { search: { filter: { queue: =q, state: [completed] } }, gives: { ids: { length: 5 } }, eventually: true }
+    - advance: 20000
+    - { search: { filter: { queue: =q, state: [held] } }, gives: { ids: { length: 15 } }, eventually: true }
+    - { taken: { event: ran }, gives: { count: 5 } }
+    - budgets.list:
+      gives: { budgets: [{ spentUsd: 5, reservedUsd: 0 }] }
+
+- name: a step that fails is charged what it used, and a budget can reject its next reservation
+  steps:
+    - budgets.set: { queue: =q, perJobUsd: 1.1, onExceed: reject }
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ try: [{ step: ask, reserveUsd: 1, program: [{ usage: { costUsd: 0.25 } }, { throw: busy }] }], catch: [] }]
+    - *enqueue
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, costUsd: 0.25, result: [{ failed: ask }] } }
+    - { taken: { event: ran }, gives: { count: 1 } }
+
+- name: a race is won by a signal, a child or its timeout
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ wait: child }] }
+          - queue: =q
+            program:
+              - { start: quote, queue: =child, payload: 1 }
+              - { first: one, children: [quote], signals: [stop], timeoutMs: 1000 }
+              - { first: two, children: [quote], signals: [stop, skip] }
+              - { first: three, children: [quote], signals: [stop] }
+    - *enqueue
+    - { event: { event: started, job: { queue: =child } }, as: child }
+    - *suspended
+    - advance: 1000
+    - signalJob: { id: $job.id, name: skip, value: { by: ada } }
+    - { steps: { id: $job.id }, gives: { steps: { length: 4 } }, eventually: true }
+    - outcomes: [{ label: child, outcomes: [{ return: 42 }] }]
+    - finished: { id: $job.id }
+      gives:
+        result: [$child.job.id, { kind: timeout }, { kind: signal, name: skip, value: { by: ada } }, { kind: child, name: quote, value: 42 }]
+
+- name: a job continues after a rejection and after a question that nobody answers
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ approval: legal, question: Legal? }, { approval: boss, question: Sure?, timeoutMs: 1000 }] }]
+    - *enqueue
+    - *held
+    - reject: { id: $job.id, step: legal, note: risky }
+    - { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
+    - advance: 1000
+    - finished: { id: $job.id }
+      gives: { state: completed, result: [{ approved: false, timedOut: false, note: risky }, { approved: false, timedOut: true }] }
+
+- name: "a handler compensates {what}, and sees the same failure in a replay"
+  each:
+    - { what: a step without attempts left, ship: { step: ship, program: [{ throw: no stock }] }, attempt: 3, runs: 3 }
+    - { what: a step that discards, ship: { step: ship, program: [{ discard: { cause: no stock } }] }, attempt: 1, runs: 1 }
+    - { what: a dead child, ship: { call: ship, queue: =child, payload: 1, options: { maxAttempts: 1 } }, attempt: 1, runs: 0 }
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ throw: no stock }] }
+          - queue: =q
+            program: [{ try: [$ship], catch: [{ step: refund, program: [{ return: refunded }] }] }, { approval: close, question: Close? }]
+    - *enqueue
+    - *held
+    - approve: { id: $job.id }
+    - finished: { id: $job.id }
+      gives: { state: completed, attempt: $attempt, result: [{ failed: ship, value: [refunded] }, { approved: true }] }
+    - steps: { id: $job.id }
+      gives: { steps: [{ name: ship, state: failed, error: /no stock/ }, { name: refund }, { name: close }] }
+    - { taken: { event: ran, step: ship }, gives: { count: $runs } }
+    - { taken: { event: ran, step: refund }, gives: { count: 1 } }
+
+- name: a job suspends only after its parallel steps have been recorded
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ parallel: [[{ step: a, program: [{ wait: a }] }], [{ step: b, program: [{ wait: b }] }], [{ waitFor: go }]] }]
+    - *enqueue
+    - outcomes: [{ label: b, outcomes: [{ return: 2 }] }]
+    - { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
+    - { job: { id: $job.id }, gives: { state: active } }
+    - outcomes: [{ label: a, outcomes: [{ return: 1 }] }]
+    - *suspended
+    - signalJob: { id: $job.id, name: go, value: 3 }
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 1, result: [[[1], [2], [3]]] } }
+    - { taken: { event: ran }, gives: { count: 2 } }
+
+- name: an attempt fails only after its parallel steps have been recorded
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ parallel: [[{ step: a, program: [{ wait: a }] }], [{ step: b, program: [{ wait: b }] }]] }] }]
+    - *enqueue
+    - { event: { event: waiting, label: b }, as: b }
+    - outcomes: [{ label: a, outcomes: [{ throw: broken }] }]
+    - pause: 100
+    - finish: { run: $b.run, outcome: { return: 2 } }
+    - outcomes: [{ label: a, outcomes: [{ return: 1 }] }]
+    - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, result: [[[1], [2]]] } }
+    - *bRan
+
+- name: "{reason} makes the job dead at once, and names the step"
+  each:
+    - { reason: NESTED_STEP, program: [{ step: outer, program: [{ sleep: culprit, ms: 1 }] }] }
+    - { reason: DUPLICATE_STEP, program: [{ step: culprit }, { step: culprit }] }
+    - { reason: TOO_LARGE, program: [{ step: culprit, program: [{ return: "$long:300000" }] }] }
+    - { reason: unique, program: [{ call: culprit, queue: =child, payload: 1, options: { uniqueKey: k } }] }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ try: $program, catch: [] }] }] }
+    - *enqueue
+    - finished: { id: $job.id }
+      gives: { state: dead, attempt: 1, errors: [{ error: "/^(?=.*${reason})(?=.*culprit)/" }] }
+
+- name: any job can continue, without its steps but with its unread signals
+  steps:
+    - *enqueue
+    - signalJob: { id: $job.id, name: message, value: x }
+    - signalJob: { id: $job.id, name: message, value: "y" }
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ waitFor: message }, { step: reply }, { wait: end }] }] }
+    - outcomes: [{ label: end, outcomes: [{ continue: { checkpoint: { turn: 2 } } }, { return: done }] }]
+    - { finished: { id: $job.id }, gives: { state: completed, result: done } }
+    - event: { event: started, job: { checkpoint: { turn: 2 } } }
+    - event: { event: ran, key: "${job.id}/1/reply" }
+    - event: { event: ran, key: "${job.id}/2/reply" }
+    - { steps: { id: $job.id }, gives: { steps: [{ name: message, result: "y" }, { name: reply }], unreadSignals: [] } }
+
+- name: the standard logger writes to the output, and a replay writes nothing twice
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program: [{ log: before }, { step: a, program: [{ log: inside }, { data: { n: 1 } }] }, { waitFor: go }, { log: after }]
+    - *enqueue
+    - *suspended
+    - output: { id: $job.id, follow: false }
+      gives:
+        entries:
+          - { kind: log, level: warn, text: before, step: null }
+          - { kind: log, level: warn, text: inside, step: a }
+          - { kind: data, data: { n: 1 }, step: a, reset: true }
+    - signalJob: { id: $job.id, name: go, value: 1 }
+    - output: { id: $job.id, after: 3 }
+      gives: { entries: [{ seq: 4, kind: log, text: after }, { seq: 5, kind: end, state: completed }] }
+
+- name: a token reads the output of one job until it expires
+  tags: [sdk]
+  steps:
+    - { make: { queue: =q, is: completed }, as: job }
+    - { make: { queue: =q, is: completed }, as: other }
+    - { createJobToken: { id: $job.id, ttlMs: 600000 }, as: long }
+    - { get: "${api}/jobs/${job.id}/output?follow=false&token=${long.token}", gives: { status: 200 } }
+    - { get: "${api}/jobs/${other.id}/output?follow=false&token=${long.token}", gives: { status: 403 } }
+    - { createJobToken: { id: $job.id, ttlMs: 1000 }, as: short }
+    - advance: 1001
+    - { get: "${api}/jobs/${job.id}/output?follow=false&token=${short.token}", gives: { status: 401 }, eventually: true }
+
+- name: a browser gets each entry once, although the worker is killed
+  steps:
+    - *enqueue
+    - &token { createJobToken: { id: $job.id }, as: token }
+    - &browse { browse: { id: $job.id, token: $token.token } }
+    - process:
+    - connect:
+    - &writeAb
+      work:
+        worker: =doomed
+        options: { leaseSeconds: 30 }
+        handlers: [{ queue: =q, program: [{ step: draft, program: [{ write: ab }, { wait: forever }] }] }]
+    - &showsAb { page: {}, gives: { text: ab }, eventually: true }
+    - signal: SIGKILL
+    - exited:
+    - noFetchWaits:
+    - advance: 60000
+    - &writeAbc { work: { worker: =w, handlers: [{ queue: =q, program: [{ step: draft, program: [{ write: abc }] }] }] } }
+    - &showsAbc { page: {}, gives: { text: abc, seqs: [1, 2, 3], state: completed }, eventually: true }
+
+- name: a browser gets each entry once, although the worker and the leader are killed
+  steps:
+    - *enqueue
+    - *token
+    - *browse
+    - process:
+    - connect:
+    - *writeAb
+    - *showsAb
+    - signal: SIGKILL
+    - exited:
+    - noFetchWaits:
+    - advance: 60000
+    - killLeader:
+    - *writeAbc
+    - *showsAbc
