@@ -108,6 +108,10 @@ export const limits = {
   jitterMsMax: 3_600_000,
   /** The maximum number of tag conditions in an approval policy. */
   policyTagsMax: 10,
+  /** How much of its newest output a job keeps. */
+  outputBytesMax: 1024 * 1024,
+  /** The size of the text and data of one output entry together. */
+  outputEntryBytesMax: 64 * 1024,
   /** The maximum number of webhooks in a namespace. */
   webhooksMax: 100,
   /** The maximum total number of webhooks in all namespaces other than `default`. */

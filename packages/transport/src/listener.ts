@@ -10,7 +10,7 @@ import type { NodeHandler } from "./calls/http.js";
 import type { Observer } from "./calls/observer.js";
 import { OpenCalls } from "./calls/open-calls.js";
 import type { ServerContext } from "./http/context.js";
-import { Cors } from "./http/cors.js";
+import { type BrowserTokens, Cors } from "./http/cors.js";
 import type { Placement } from "./http/incoming-request.js";
 import { type BufferedHandler, BufferedServer } from "./http1/buffered-server.js";
 import { Http1Server } from "./http1/server.js";
@@ -53,6 +53,7 @@ export interface ListenerOptions {
   placement?: Placement;
   /** The origins whose pages may read responses, or `*` for every origin. By default there are none. */
   corsOrigins?: readonly string[];
+  browserTokens?: BrowserTokens;
   /** Whether requests and responses may use gzip, through connect-node. It is off by default. */
   compression?: boolean;
   /**
@@ -91,7 +92,7 @@ export class Listener {
 
   constructor(options: ListenerOptions) {
     this.context = contextOf(options);
-    const cors = new Cors(options.corsOrigins ?? []);
+    const cors = new Cors(options.corsOrigins ?? [], options.browserTokens);
     const router = new Router(this.context, options.http);
     this.shares = new ConnectionShares(this.context.limits.connectionsMax, this.context.budget.namesOf, (peer) =>
       this.context.observe.abuse?.("connections", peer),

@@ -1,5 +1,6 @@
 // Puts the API on the network. It combines the RPC routes, the REST handler, the other HTTP routes and the forwarding
 // to the leader into one listener, and closes them in order at shutdown.
+
 import type { AddressInfo } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -28,6 +29,7 @@ import { Dashboard } from "../api/http/dashboard.js";
 import { documents, httpHandler } from "../api/http/handler.js";
 import { openPort } from "../api/open-port.js";
 import type { Guard } from "../auth/guard.js";
+import { browserTokens } from "../auth/job-tokens.js";
 import { denied } from "../auth/permissions.js";
 import type { Principal } from "../auth/principal.js";
 import { openStreamPorts, streamPortPaths } from "../codeq/streams/ports.js";
@@ -108,6 +110,7 @@ export async function listen(
     whole: counted(rest.whole, observers),
     compression: options.compression,
     corsOrigins: options.corsOrigins,
+    browserTokens,
     placement,
   };
   const main = port ?? (await openPort(options, node.log));
@@ -133,6 +136,7 @@ export async function listen(
       health.set(false);
       stopExpiry();
       // Long polls and event streams must end before the port closes.
+      wiring.outputStreams.close();
       for (const { native } of ofShards) {
         native.replica.endLongPolls();
         native.leaseWatches.close();
@@ -223,6 +227,7 @@ function otherRequests(
     ...rpc,
     ...node,
     codeqMetrics: codeq.codeqMetrics,
+    outputStreams: wiring.outputStreams,
     eventSources: ofShards.map(({ services }) => services),
     metrics,
     rest: (req, res) => rest.handle(req, res),

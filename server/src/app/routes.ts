@@ -1,4 +1,5 @@
 // Lists every method of the public API with its handler and its interceptors.
+
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { SubscriptionService as CodeqSubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
@@ -16,6 +17,7 @@ import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { LiveService } from "@corvo/gen/corvo/v1/live_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -31,6 +33,7 @@ import { fieldLimits } from "../api/interceptors/field-limits.js";
 import { logIndex } from "../api/interceptors/log-index.js";
 import { oneChange } from "../api/interceptors/one-change.js";
 import { readTurns } from "../api/interceptors/read-turns.js";
+import { tokenSignals } from "../api/interceptors/token-signals.js";
 import { liveService } from "../api/live/service.js";
 import type { NativeDeps } from "../api/native/deps.js";
 import { nativeHandlers } from "../api/native/methods.js";
@@ -46,6 +49,7 @@ import { eventService } from "../api/services/event.js";
 import { explainService } from "../api/services/explain.js";
 import { jobService } from "../api/services/job.js";
 import { namespaceService } from "../api/services/namespace.js";
+import { outputService } from "../api/services/output.js";
 import { queueService } from "../api/services/queue.js";
 import { scheduleService } from "../api/services/schedule.js";
 import { searchService } from "../api/services/search.js";
@@ -102,6 +106,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     audit(rpc.guard),
     ...tracing,
     fieldLimits(rpc), // before all that waits: a decoded request can be much larger than its counted bytes
+    tokenSignals,
     logIndex(rpc),
     readTurns(rpc),
   ];
@@ -129,6 +134,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     [JobService, jobService(services)],
     [LiveService, live.poll],
     [NamespaceService, ofServer.namespaces],
+    [OutputService, outputService(rpc)],
     [QueueService, queueService(services)],
     [ScheduleService, scheduleService(rpc)],
     [SearchService, searchService(services)],

@@ -26,6 +26,7 @@ import { CodeqMetrics } from "../codeq/metrics.js";
 import type { ServerOptions } from "../config/options.js";
 import { BulkRunner } from "../features/bulk/runner.js";
 import { EventHub } from "../features/events/event-hub.js";
+import { OutputStreams } from "../features/output/sse.js";
 import { hostCheck } from "../features/webhooks/addresses.js";
 import { LeaseWatches } from "../features/workers/lease-watches.js";
 import { WorkerCommands } from "../features/workers/worker-commands.js";
@@ -51,6 +52,7 @@ export interface Wiring {
   readonly node: NodeDeps;
   readonly backup: BackupDeps;
   readonly metrics: MetricsDeps;
+  readonly outputStreams: OutputStreams;
   /** One element for each shard, by its number. */
   readonly ofShards: readonly ShardWiring[];
   close(): void;
@@ -170,6 +172,10 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
     node,
     backup: { ...node, guard, open, readTurns, nowMs, admin: new AdminShared(clientNames), restored },
     metrics: { ...node, open, streams, shardLoads },
+    outputStreams: new OutputStreams(
+      ofShards.map(({ rpc }) => rpc),
+      namespaces,
+    ),
     ofShards,
     close() {
       for (const { services } of ofShards) services.bulkRunner.stop();

@@ -26,7 +26,7 @@ export class CallLimits {
 
   /** Counts a call. Undefined: it is allowed. `isDenied`: the call writes a log line, so it is limited even if limits are off. */
   spend(
-    { identity, overAll }: Principal,
+    { identity, overAll, token }: Principal,
     { action }: HttpAccess,
     cost: number,
     header: (name: string) => string | undefined,
@@ -43,8 +43,9 @@ export class CallLimits {
     // Operators set the limits of namespaces, and must not lock out the admins who can undo that.
     const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
     if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
+    // A key's job tokens share a limit of their own, so that browsers cannot use up the application's.
     return this.limiter.spend(
-      `${identity.credential} ${identity.keyHash}`,
+      `${token ? "tokens of" : identity.credential} ${identity.keyHash}`,
       kind,
       cost,
       own === undefined ? limits : { ...limits, ...own },

@@ -10,6 +10,7 @@ import { type CallLimitOptions, CallLimits } from "./call-limits.js";
 import { credentialOf, isJwt, sessionOf } from "./credential.js";
 import { Granting } from "./grants.js";
 import { bulkProgressRoute, eventsRoute, type HttpAccess, httpAccess } from "./http-access.js";
+import { isJobToken, JobTokens } from "./job-tokens.js";
 import { Directory, generatedKeyPattern, unauthenticated } from "./key-directory.js";
 import { WatchedCalls } from "./open-calls.js";
 import { denied, lacksPermission } from "./permissions.js";
@@ -77,6 +78,7 @@ export class Guard {
   readonly providerWaits: ProviderWaits;
   readonly signing: SigningKeys;
   readonly sessions: Sessions;
+  readonly jobTokens: JobTokens;
   readonly audit: AuditLog;
   readonly granting: Granting;
   readonly limits: CallLimits;
@@ -100,6 +102,7 @@ export class Guard {
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
     this.signing = new SigningKeys(this.directory, options.signingKeys);
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs, this.signing);
+    this.jobTokens = new JobTokens(this.directory, this.sessions, this.signing);
     this.changes = new AccessChanges(options.clock);
     this.audit = new AuditLog(options.auditTo, options.clock, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());
@@ -181,7 +184,15 @@ export class Guard {
     call: Call | undefined,
     signedIn: SignedIn | undefined,
   ): Principal | RpcError {
-    const found = this.identify(header, peer, signedIn);
+    const credential = credentialOf(header);
+    if (isJobToken(credential)) {
+      const who = this.jobTokens.verify(credential);
+      if (who instanceof RpcError) return who;
+      return (
+        this.lost(who, undefined) ?? (access === undefined ? who : this.authorize(who, { header, peer, access, call }))
+      );
+    }
+    const found = this.identify(credential, header, peer, signedIn);
     if (found instanceof RpcError) return found;
     const { identity, session } = found;
     const usual = this.principals.of(identity, header("x-corvo-namespace") ?? "");
@@ -193,9 +204,15 @@ export class Guard {
     if (access === undefined) return principal;
     if (principal.namespace !== identity.namespace && this.unknownNamespace(principal.namespace, header, access))
       return noNamespace(principal.namespace);
-    identity.used = true;
+    return this.authorize(principal, { header, peer, access, call });
+  }
+
+  /** Checks the permissions and the rate limit of an authenticated caller. */
+  private authorize(principal: Principal, attempt: Attempt): Principal | RpcError {
+    const { header, peer, access } = attempt;
+    principal.identity.used = true;
     const refusal = denied(principal, access);
-    if (refusal !== undefined) return this.deny(principal, refusal, { header, peer, access, call });
+    if (refusal !== undefined) return this.deny(principal, refusal, attempt);
     if (access.unlimited || access.cost !== undefined) return principal;
     return this.limits.spend(principal, access, 1, header, peer) ?? principal;
   }
@@ -220,11 +237,11 @@ export class Guard {
 
   /** Returns the identity of the sender, or an error that needs no further checks. */
   private identify(
+    credential: string,
     header: (name: string) => string | undefined,
     peer: string,
     signedIn: SignedIn | undefined,
   ): { identity: Identity; session?: Session } | RpcError {
-    const credential = credentialOf(header);
     const wanted = header("x-corvo-namespace") ?? "";
     const session = credential === "" && signedIn === undefined && !this.directory.open ? sessionOf(header) : "";
     if (session !== "") return this.sessions.find(session, wanted);
@@ -364,6 +381,8 @@ export class Guard {
 
   /** Why a caller that was allowed before may not do it any more. */
   lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
+    if (principal.token !== undefined && principal.token.expiresAtMs <= this.options.nowMs())
+      return unauthenticated("The job token has expired. Create a new token.");
     const valid = this.directory.valid(principal.identity);
     if (valid instanceof RpcError) return this.hasOldToken(principal) ? tokenExpiredDuringCall() : valid;
     const { ssoSettings } = principal.identity;

@@ -3,7 +3,7 @@ export function withoutKey(path: string): string {
   return path.replace(/\/auth\/keys\/.+?(\/roles(?:\/[^/]*)?)?$/s, "/auth/keys/{key_hash}$1");
 }
 
-/** The same for a query. No method reads a key from there. */
+/** The same for a query. It also hides a job token that was sent to a route that does not accept one. */
 export function withoutKeyIn(query: string): string {
-  return query.replace(/(^|&)((?:api_?)?key)=[^&]*/gi, "$1$2=");
+  return query.replace(/(^|&)((?:api_?)?key|token)=[^&]*/gi, "$1$2=");
 }

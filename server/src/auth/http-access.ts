@@ -1,10 +1,12 @@
-import { type Access, Caller, Scope } from "@corvo/transport";
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import { type Access, accessOf, Caller, restExtensions, Scope } from "@corvo/transport";
 
 /** Access rule for requests other than RPC. */
 export type HttpAccess = Omit<Access, "method">;
 
 export const eventsRoute = "/api/v1/events";
 export const bulkProgressRoute = "/api/v1/bulk/{id}/progress";
+export const outputRoute = "/api/v1/jobs/{job_id}/output";
 
 const readersOfAll: HttpAccess = {
   resource: "",
@@ -22,6 +24,7 @@ const rules = new Map<string, HttpAccess>([
     eventsRoute,
     { ...readersOfAll, resource: "events", scope: Scope.namespace, roles: ["readonly", "app", "operator", "admin"] },
   ],
+  [outputRoute, accessOf(OutputService.method.readOutput, restExtensions)],
   [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 

@@ -1,11 +1,19 @@
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type RpcError, Scope } from "@corvo/transport";
 import type { HttpAccess } from "./http-access.js";
 import { defaultNamespace, type Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
 
+const tokenMethods = new Set<unknown>([OutputService.method.readOutput, StepService.method.signalJob]);
+
 /** Why a principal may not do something at all, whatever its request contains. Undefined: it may. */
 export function denied(principal: Principal, access: HttpAccess): RpcError | undefined {
   const { identity } = principal;
+  if (principal.token !== undefined && !("method" in access && tokenMethods.has(access.method)))
+    return forbidden(
+      "A job token can only read its job's output and send signals to it. Use an API key for this request.",
+    );
   if (!identity.may(access)) return lacksPermission(access);
   const scoped = identity.inScope !== undefined;
   switch (access.scope) {

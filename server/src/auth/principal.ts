@@ -61,6 +61,14 @@ export class Identity {
   }
 }
 
+/** What a job token allows. See `job-tokens.ts`. */
+export interface JobToken {
+  readonly jobId: string;
+  readonly logs: boolean;
+  readonly signals: readonly string[];
+  readonly expiresAtMs: number;
+}
+
 /** An identity in the namespace of a call. */
 export class Principal {
   /** Prefix of its queues: empty in `default`, `acme::` in `acme`. */
@@ -77,12 +85,14 @@ export class Principal {
     readonly namespace: string,
     /** Undefined: the credential came with the call. */
     readonly session?: Session,
+    /** Set if the caller has only a job token that the identity has created. */
+    readonly token?: JobToken,
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
     this.client = clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
-      this.limitNames = [`namespace ${namespace}`, `${credential} ${keyHash}`];
+      this.limitNames = [`namespace ${namespace}`, token ? `token ${token.jobId}` : `${credential} ${keyHash}`];
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;
   }
 
@@ -135,10 +145,10 @@ export class Principal {
 export class ConfinedAdmin extends Principal {
   /** Without `ownsServer`, whatever it creates belongs to `default`. */
   constructor(
-    { identity, namespace, session }: Pick<Principal, "identity" | "namespace" | "session">,
+    { identity, namespace, session, token }: Pick<Principal, "identity" | "namespace" | "session" | "token">,
     private readonly ownsServer = true,
   ) {
-    super(identity, namespace, session);
+    super(identity, namespace, session, token);
   }
 
   override get seesAll(): boolean {
@@ -170,7 +180,7 @@ export function withAccessOfNow(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
   const identity = Object.assign(Object.create(Identity.prototype), who.identity) as Identity;
-  const plain = new Principal(identity, who.namespace);
+  const plain = new Principal(identity, who.namespace, undefined, who.token);
   const principal = who instanceof ConfinedAdmin ? confined(plain) : plain;
   return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
 }

@@ -48,24 +48,37 @@ export class Sessions {
   ) {}
 
   /** A new session for an identity with a credential. The cluster must have a secret. */
-  begin({ credential, keyHash }: Identity): { session: Session; text: string } {
-    return this.signed(credential === "password" ? passwordSubject : keyHash, sessionMs);
+  begin(identity: Identity): { session: Session; text: string } {
+    return this.signed(subjectOf(identity), sessionMs);
   }
 
   /** Same for a person who signed in with the identity provider. Undefined: their roles are too many for a cookie. */
   beginFor(person: SsoUser): { session: Session; text: string } | undefined {
-    const subject = ssoSubject + Buffer.from(JSON.stringify(person)).toString("base64url");
-    const begun = this.signed(subject, this.sso.settings.sessionMs);
+    const begun = this.signed(subjectOfPerson(person), this.sso.settings.sessionMs);
     return begun.text.length > textMax ? undefined : begun;
   }
 
+  /**
+   * Returns a session for a single sign-on user who has no cookie, and undefined for other identities. Such a user is not
+   * stored anywhere, so only a session can describe them in a job token.
+   */
+  implicit({ credential, keyHash, name, namespace, role, roles }: Identity): Session | undefined {
+    if (credential !== "sso") return undefined;
+    const person = { id: keyHash, name, roles: { [namespace]: [role, ...roles] } };
+    return this.create(subjectOfPerson(person), this.sso.settings.sessionMs);
+  }
+
+  private create(subject: string, lastsMs: number): Session {
+    return this.sessionOf(randomBytes(16).toString("hex"), subject, this.nowMs() + lastsMs);
+  }
+
   private signed(subject: string, lastsMs: number): { session: Session; text: string } {
-    const session = this.sessionOf(randomBytes(16).toString("hex"), subject, this.nowMs() + lastsMs);
+    const session = this.create(subject, lastsMs);
     const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
     return { session, text: `${signed}.${this.keys.sign(covered(signed, session)).toString("hex")}` };
   }
 
-  private sessionOf(id: string, subject: string, expiresAtMs: number): Session {
+  sessionOf(id: string, subject: string, expiresAtMs: number): Session {
     return { id, subject, mark: this.markOf(subject), user: userOf(subject), expiresAtMs };
   }
 
@@ -91,7 +104,7 @@ export class Sessions {
     return identity === undefined ? over() : { session, identity };
   }
 
-  private identityOf({ subject, expiresAtMs }: Session, wanted: string): Identity | undefined {
+  identityOf({ subject, expiresAtMs }: Pick<Session, "subject" | "expiresAtMs">, wanted: string): Identity | undefined {
     if (subject === passwordSubject) return this.directory.passwordIdentity;
     if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
     if (expiresAtMs - this.sso.settings.sessionMs < this.ssoSinceMs) return undefined;
@@ -111,12 +124,21 @@ export class Sessions {
    * how often it was disabled. A key that is deleted and created again with the same text has another serial, and
    * settings that are changed back have another time.
    */
-  private markOf(subject: string): string {
+  markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
     if (subject.startsWith(ssoSubject)) return this.sso.mark;
     const key = this.engine.apiKey(subject);
     return `${key?.serial} ${key?.timesDisabled}`;
   }
+}
+
+/** Returns the name that a session has for an API key or the admin password. It is empty for a caller without a credential. */
+export function subjectOf({ credential, keyHash }: Identity): string {
+  return credential === "password" ? passwordSubject : keyHash;
+}
+
+function subjectOfPerson(person: SsoUser): string {
+  return ssoSubject + Buffer.from(JSON.stringify(person)).toString("base64url");
 }
 
 /** What the signature of a session covers. */

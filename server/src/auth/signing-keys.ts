@@ -26,7 +26,12 @@ export class SigningKeys {
 
   /** Derives a secret that every node can compute again. Unlike `sign`, it works before the first API key exists. */
   derive(text: string): Buffer {
-    return createHmac("sha256", this.keys.at(-1)!).update("corvo derived secret").update(text).digest();
+    return this.allDerived(text).at(-1)!;
+  }
+
+  /** Returns every secret that `derive` may return for this text on any node. */
+  allDerived(text: string): Buffer[] {
+    return this.keys.map((key) => createHmac("sha256", key).update("corvo derived secret").update(text).digest());
   }
 
   /** What `sign` returns for this text on any node. */

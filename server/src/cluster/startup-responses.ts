@@ -1,5 +1,6 @@
 // Responds on the HTTP port while a node is still joining its cluster or copying its data, which can take long.
 // Supervisors must not restart the node meanwhile, and clients must use another one.
+
 import {
   Listener,
   type NodeHandler,
@@ -12,6 +13,7 @@ import {
 } from "@corvo/transport";
 import type { ServerOptions } from "../config/options.js";
 import type { Closable } from "../util/closers.js";
+import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
 
 const retryAfterMs = 1000;
@@ -67,7 +69,11 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
       retryAfterMs,
     });
     closeAfter(req, res);
-    respondWithError(req, res, rpcPath.test(pathOf(req)), error);
+    if (isOutputEventSource(req)) {
+      // The empty stream reveals nothing, and a page of another origin must be able to read it in order to reconnect.
+      res.setHeader("access-control-allow-origin", "*");
+      beginEventStream(res).end();
+    } else respondWithError(req, res, rpcPath.test(pathOf(req)), error);
   };
   const placement: Placement = {
     active: true,

@@ -39,7 +39,7 @@ export function retryable(
     (header["content-encoding"] ?? "identity") !== "identity" || (envelopeBytes > 0 && body[0] !== 0);
   const message = body.subarray(envelopeBytes);
   if (method === WorkerService.method.heartbeat)
-    return unchanged(() => !isCompressed && !mayReportUsage(message, restBody !== undefined || type.includes("json")));
+    return unchanged(() => !isCompressed && !mayAccumulate(message, restBody !== undefined || type.includes("json")));
   if (method === WorkerService.method.streamLifecycle)
     return unchanged(() => !isCompressed && !type.includes("json") && idInMessage(message, retryId) === "given");
   const field = method.input.fields.find(({ name, scalar }) => name === "request_id" && scalar === ScalarType.STRING);
@@ -57,16 +57,18 @@ export function retryable(
 }
 
 /**
- * Reports whether a heartbeat may contain usage, which a retry would count twice. It also returns true if the request
- * cannot be parsed.
+ * Reports whether a heartbeat may contain usage or streamed text, which a retry would add twice. It also returns true if
+ * the request cannot be parsed.
  */
-function mayReportUsage(message: Uint8Array, isJson: boolean): boolean {
+function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
   if (isJson) {
     const text = Buffer.from(message.buffer, message.byteOffset, message.length);
-    return text.includes('"usage"') || text.includes("\\u"); // names may be written with escapes
+    return /"usage"|"stream_?delta"|\\u/i.test(text.toString("latin1")); // names may be written with escapes
   }
   try {
-    return Object.values(decode(HeartbeatRequestSchema, message).jobs).some(({ usage }) => usage !== undefined);
+    return Object.values(decode(HeartbeatRequestSchema, message).jobs).some(
+      ({ usage, streamDelta }) => usage !== undefined || streamDelta !== "",
+    );
   } catch {
     return true;
   }

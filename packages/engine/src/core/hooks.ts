@@ -168,6 +168,10 @@ export interface EngineHooks {
   admitReports(s: State, row: number, reports: Reports): Refusal | undefined;
   /** Applies the reports of a request that has been accepted. The job is still active. */
   recordReports(s: State, row: number, reports: Reports): void;
+  /** A running job has reported its progress, as JSON. The job's document still has the previous progress. */
+  progressReported(s: State, row: number, progress: Uint8Array): void;
+  /** A heartbeat has brought a `stream_delta` for a running job. */
+  textStreamed(s: State, row: number, text: Uint8Array): void;
   attemptFailed(s: State, job: JobRef, queue: Queue, error: Uint8Array, isDead: boolean): void;
   /** Returns why a finished job cannot run again. `action` is "retried" or "requeued". */
   admitRetry(
@@ -294,6 +298,8 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   recordUsage: "engine",
   admitReports: "engine",
   recordReports: "engine",
+  progressReported: "engine",
+  textStreamed: "engine",
   attemptFailed: "engine",
   admitRetry: "engine",
   revived: "engine",

@@ -14,7 +14,7 @@ export interface ValueRange {
   length: number;
 }
 
-export type ValueField = "payload" | "checkpoint" | "result" | "backtrace";
+export type ValueField = "payload" | "checkpoint" | "result" | "backtrace" | "output";
 
 /** A value that could not be read. */
 export class ValueUnreadable extends Error {
@@ -39,7 +39,7 @@ export interface ValueReader {
 }
 
 /** Returns where the value of a reference is. */
-function rangeOf(buf: Uint8Array, start = 0): ValueRange {
+export function rangeOf(buf: Uint8Array, start = 0): ValueRange {
   const { segment, offset, length } = parseReference(buf, start);
   return { place: { segment, offset }, length };
 }

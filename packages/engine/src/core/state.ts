@@ -80,6 +80,9 @@ export interface ObjectCut {
   keepWorker(worker: Worker): void;
 }
 
+/** Is told that a job has changed. `finalState` is the state in which the job is about to finish, or otherwise 0. */
+type JobWatcher = (row: number, finalState: number) => void;
+
 export class State implements TextOwners {
   readonly arena: Arena;
   readonly jobs = new JobTable();
@@ -169,6 +172,8 @@ export class State implements TextOwners {
   refilled: Queue[] = [];
   /** The workers that have lost a lease since the last `takeInterruptedWorkers`. This is not replicated. */
   readonly interrupted = new Set<Worker>();
+  /** The readers on this node who follow a job, by its sequence number. This is not replicated. */
+  private readonly jobWatchers = new Map<number, Set<JobWatcher>>();
 
   /** Work that runs at the end of the current command. See `defer`. */
   deferred: DeferredWork[] = [];
@@ -297,6 +302,21 @@ export class State implements TextOwners {
     if (queue.refilled) return;
     queue.refilled = true;
     this.refilled.push(queue);
+  }
+
+  /** Adds a watcher, which must not change the state, until the returned function is called. */
+  watchJob(seq: number, watcher: JobWatcher): () => void {
+    const watchers = this.jobWatchers.get(seq) ?? new Set();
+    this.jobWatchers.set(seq, watchers.add(watcher));
+    return () => {
+      if (watchers.delete(watcher) && watchers.size === 0) this.jobWatchers.delete(seq);
+    };
+  }
+
+  /** Call this when a job has new output, or is about to finish or to be deleted. */
+  notifyWatchers(row: number, finalState = 0): void {
+    if (this.jobWatchers.size === 0) return;
+    for (const watcher of this.jobWatchers.get(this.jobs.seq(row)) ?? []) watcher(row, finalState);
   }
 
   holds(kind: number, owner: number, address: number): boolean {

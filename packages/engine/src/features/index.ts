@@ -15,6 +15,7 @@ import { dependencies } from "./dependencies/index.js";
 import { documents } from "./documents/index.js";
 import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
+import { output } from "./output/index.js";
 import { queueLimits } from "./queue-limits/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
@@ -48,4 +49,5 @@ export const features = [
   clusterNodes,
   shards,
   textIndex,
+  output,
 ] as const;

@@ -149,4 +149,5 @@ export function announceEnd(s: State, row: number, state: FinishedState | 0, cha
   const { jobs } = s;
   s.endedNow?.set(jobs.seq(row), { state, createdMs: jobs.createdMs(row), namespace: s.queueOfJob(row).namespace });
   if (jobs.flags(row) !== 0) s.hooks.jobEnded.each(jobs.flags(row), s, row, state, change);
+  s.notifyWatchers(row, state);
 }

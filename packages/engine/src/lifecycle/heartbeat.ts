@@ -61,6 +61,8 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
     } else {
       const seq = s.jobs.seq(row);
       renewLease(s, row, r.buf, update, update.leaseDuration * 1000);
+      if (update.streamDeltaEnd > update.streamDeltaStart)
+        s.hooks.textStreamed.each(always, s, row, r.buf.subarray(update.streamDeltaStart, update.streamDeltaEnd));
       if (!isRecorded) {
         recordHeartbeat(s, row);
         if (r.hasWorker) recordVersion(s, row, worker.read(r.buf, r.workerStart, r.workerEnd));
@@ -127,6 +129,7 @@ export function renewLease(s: State, row: number, buf: Uint8Array, update: Progr
   s.hash.mix(Hashed.leaseExtended, jobs.seq(row), dueMs);
   const change = edit.clear(buf);
   if (update.progressJsonEnd > update.progressJsonStart) {
+    s.hooks.progressReported.each(always, s, row, buf.subarray(update.progressJsonStart, update.progressJsonEnd));
     change.progressStart = update.progressJsonStart;
     change.progressEnd = update.progressJsonEnd;
   }

@@ -1,12 +1,14 @@
 // Validates the commands that are not hot. A request is decoded and checked against the options of its fields, which
 // is all that most commands need. Rules that the options cannot express, usually because they involve several fields,
 // are listed here.
+
 import { type DescMessage, fromBinary, type Message, type MessageShape, toBinary } from "@bufbuild/protobuf";
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { PutLimitRequestSchema, SetLimitKeyRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
+import { AppendOutputRequestSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
   DeclareSchedulesRequestSchema,
   type PutScheduleRequest,
@@ -64,6 +66,11 @@ const messageRules = new Map([
     const bytes = toBinary(JobOptionsSchema, callbackOptions);
     const found = followUpFlowViolation(bytes, 0, bytes.length, options);
     return found && within("callback_options", found);
+  }),
+
+  rule(AppendOutputRequestSchema, ({ chunks }) => {
+    const count = chunks.reduce((sum, { entries }) => sum + entries.length, 0);
+    return count > limits.itemsMax ? tooLarge("chunks", count, "entries", limits.itemsMax) : undefined;
   }),
 
   rule(PutLimitRequestSchema, rateViolation),

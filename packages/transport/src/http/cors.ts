@@ -23,8 +23,21 @@ const accepted = [
     "Grpc-Timeout",
     "X-Grpc-Web",
     "X-User-Agent",
+    "Last-Event-ID",
   ],
 ].join(", ");
+
+/** Describes credentials that are made for web pages. An `EventSource` cannot set headers, so it sends them as `?token=`. */
+export interface BrowserTokens {
+  /** Moves the token from a URL into the request's headers, and returns the URL without it. */
+  moveToHeader(url: string, headers: IncomingHttpHeaders): string;
+  /** Reports whether a page of any origin may read the response to this request. */
+  allowsAnyOrigin(url: string, headers: IncomingHttpHeaders, verb: string): boolean;
+}
+
+export function mayHaveToken(url: string): boolean {
+  return url.includes("token=");
+}
 
 /**
  * The origins whose pages may read responses. Browsers block all other origins, because their responses lack these
@@ -34,14 +47,24 @@ export class Cors {
   private readonly origins: ReadonlySet<string>;
 
   /** Takes origins as browsers send them, such as `https://app.example.com`, or `*` for every origin. */
-  constructor(origins: readonly string[]) {
+  constructor(
+    origins: readonly string[],
+    private readonly tokens?: BrowserTokens,
+  ) {
     this.origins = new Set(origins);
   }
 
+  /** Call this before anything else looks at a request, and continue with the URL that it returns. */
+  takeToken(url: string, request: IncomingHttpHeaders): string {
+    return this.tokens !== undefined && mayHaveToken(url) ? this.tokens.moveToHeader(url, request) : url;
+  }
+
   /** Returns the CORS headers for a response, or undefined if the request has no allowed origin. */
-  headers(request: IncomingHttpHeaders, verb: string): Record<string, string> | undefined {
+  headers(request: IncomingHttpHeaders, verb: string, url: string): Record<string, string> | undefined {
     const { origin } = request;
-    if (origin === undefined || !(this.origins.has(origin) || this.origins.has("*"))) return undefined;
+    if (origin === undefined) return undefined;
+    if (!(this.origins.has(origin) || this.origins.has("*") || this.tokens?.allowsAnyOrigin(url, request, verb)))
+      return undefined;
     const allowed = { "access-control-allow-origin": origin, "access-control-expose-headers": exposed, vary: "Origin" };
     if (verb !== "OPTIONS") return allowed;
     return {

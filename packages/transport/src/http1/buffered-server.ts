@@ -4,6 +4,7 @@
 import { pathOf } from "../calls/http.js";
 import { reporter } from "../calls/observer.js";
 import type { ServerContext } from "../http/context.js";
+import { mayHaveToken } from "../http/cors.js";
 import type { SocketGuard } from "../limits/connection-guard.js";
 import { admit, type NativeDispatcher } from "../rpc/native/dispatch.js";
 import { BufferedConnection, type BufferedHost } from "./buffered-connection.js";
@@ -73,7 +74,8 @@ export class BufferedServer implements BufferedHost {
       !placement.isHere({ verb, path: pathOf(url), header: headers, peer: connection.guard.peer })
     )
       return false;
-    if (headers.origin !== undefined) return false; // A browser's request may need CORS headers.
+    // A browser's request may need CORS headers, or have its credential in the URL.
+    if (headers.origin !== undefined || mayHaveToken(url)) return false;
     const route = this.context.routes.get(url);
     if (route === undefined)
       return this.rest?.(new BufferedRequest(head, body, connection), new BufferedResponse(connection)) === true;

@@ -186,13 +186,15 @@ export class Http1Server {
     if (closing) res.shouldKeepAlive = false;
     const id = requestIdOf(req.headers);
     const verb = req.method ?? "";
+    req.url = this.cors.takeToken(req.url ?? "", req.headers);
     res.setHeader(requestIdHeader, id);
-    for (const [name, value] of Object.entries(this.cors.headers(req.headers, verb) ?? {})) res.setHeader(name, value);
+    for (const [name, value] of Object.entries(this.cors.headers(req.headers, verb, req.url) ?? {}))
+      res.setHeader(name, value);
     reportHttp1(this.context, id, req, res, guard.peer);
     const exchange = (): Http1Exchange => new Http1Exchange(req, res, guard, this.context);
     // Node silently drops headers beyond its limit, and a dropped header could be one that restricts the request.
     if (req.rawHeaders.length > 2 * limits.headersMax) return refuse(exchange(), 431, { connection: "close" });
-    const path = pathOf(req.url ?? "");
+    const path = pathOf(req.url);
     if (this.isLocalAgain(connection, { path, verb, header: req.headers, peer: guard.peer }))
       res.shouldKeepAlive = false;
     this.router.route({

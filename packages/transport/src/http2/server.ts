@@ -148,13 +148,14 @@ export class Http2Server {
     // All protocols see the host under one name.
     if (header[":authority"] !== undefined) header.host = header[":authority"];
     const id = requestIdOf(header);
-    const more: Record<string, string> = { [requestIdHeader]: id, ...this.cors.headers(header, verb) };
+    const url = (header[":path"] = this.cors.takeToken(header[":path"] ?? "", header));
+    const more: Record<string, string> = { [requestIdHeader]: id, ...this.cors.headers(header, verb, url) };
     reportHttp2(this.context, id, header, stream, guard.peer);
     const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context, more);
     stream.on("error", ignoreReset);
     if (verb === "CONNECT") return refuse(exchange(), 405, { allow: "GET, POST" });
     const incoming: IncomingRequest = {
-      path: pathOf(header[":path"] as string),
+      path: pathOf(url),
       verb,
       header,
       peer: guard.peer,

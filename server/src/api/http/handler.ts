@@ -19,7 +19,7 @@ import {
 } from "@corvo/transport";
 import { credentialOf, headerOf } from "../../auth/credential.js";
 import type { Guard } from "../../auth/guard.js";
-import { bulkProgressRoute, eventsRoute, httpAccess } from "../../auth/http-access.js";
+import { bulkProgressRoute, eventsRoute, httpAccess, outputRoute } from "../../auth/http-access.js";
 import { confined, type Principal } from "../../auth/principal.js";
 import type { Membership } from "../../cluster/membership.js";
 import type { ServerOptions } from "../../config/options.js";
@@ -27,11 +27,13 @@ import { progressTask, serveBulkProgress } from "../../features/bulk/sse.js";
 import type { EventHub } from "../../features/events/event-hub.js";
 import { eventViewOf } from "../../features/events/filter.js";
 import { serveEvents } from "../../features/events/sse.js";
+import type { OutputStreams } from "../../features/output/sse.js";
 import { health, whyNotReady } from "../../monitoring/health.js";
 import type { Metrics } from "../../monitoring/metrics/metrics.js";
 import type { OpenLimits } from "../../rpc/open-limits.js";
 import type { ReadTurns } from "../../rpc/read-turns.js";
 import type { NamespaceShards } from "../../shards/namespaces.js";
+import { outputJobId } from "../../util/event-source.js";
 import { serverVersion } from "../../util/version.js";
 import { type Dashboard, isPage } from "./dashboard.js";
 
@@ -45,6 +47,7 @@ export interface HttpContext {
   codeqMetrics: { text(): Promise<string> };
   /** Where the event streams of each shard come from. */
   eventSources: readonly { events: EventHub; replica: Replica; clock: Clock }[];
+  outputStreams: OutputStreams;
   namespaces: NamespaceShards;
   open: OpenLimits;
   readTurns: ReadTurns;
@@ -83,14 +86,16 @@ export function httpHandler(context: HttpContext): NodeHandler {
     const query = url.indexOf("?");
     const path = query < 0 ? url : url.slice(0, query);
     let route = Object.hasOwn(routes, path) ? routes[path] : pageRoute(context.dashboard, path, req);
-    const name = progressTask(path) === undefined ? path : bulkProgressRoute;
+    const name = routeName(path);
     const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
-    if (!route && !stream && context.rest(req, res)) return; // counts the request itself
+    const isOutput = outputJobId(path) !== undefined;
+    const isKnown = route !== undefined || stream !== undefined || isOutput;
+    if (!isKnown && context.rest(req, res)) return; // counts the request itself
     const method = req.method ?? "";
     res.once("close", () =>
       context.metrics.requestEnded(
         methods.has(method) ? method : "other",
-        route || stream ? (isPage(path) ? "/ui" : name) : "unknown",
+        isKnown ? (isPage(path) ? "/ui" : name) : "unknown",
         res.statusCode,
         context.clock.monotonicMs() - startMs,
       ),
@@ -107,10 +112,11 @@ export function httpHandler(context: HttpContext): NodeHandler {
       context.failed?.(cause, "HTTP request", peerOf(req));
       res.destroy();
     };
+    if (isOutput && method === "GET") return void context.outputStreams.serve(req, res).catch(failed);
     const serve = (asked: Admitted | undefined): void => {
       if (asked !== undefined && !(asked instanceof RpcError)) noteCaller(req, asked);
       if (asked instanceof RpcError) sendRefusal(send, asked);
-      else if (!route && !stream) send(404, "text/plain; charset=utf-8", Buffer.from("404 page not found\n"));
+      else if (!isKnown) send(404, "text/plain; charset=utf-8", Buffer.from("404 page not found\n"));
       else if (method === "OPTIONS") send(200, "text/plain", nothing);
       else if (method !== "GET") send(405, "text/plain", nothing, { allow: "GET, OPTIONS" });
       else if (stream) {
@@ -129,7 +135,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
       else if (route) respondInTurn(context, { req, res, asked: asked as Principal, name }, route, send).catch(failed);
     };
     const needed = method !== "OPTIONS" && isGuarded(path);
-    let admitted = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    let admitted = needed ? admit(req, isKnown ? name : undefined) : undefined;
     // Scrapers of codeQ send no credential, and get only its series. A wrong credential is still an error.
     if (ofCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
       admitted = undefined;
@@ -139,6 +145,12 @@ export function httpHandler(context: HttpContext): NodeHandler {
     if (asked instanceof Promise) asked.then((settled) => res.destroyed || serve(settled)).catch(failed);
     else serve(asked);
   };
+}
+
+/** Returns a path without its ID, as access rules and metrics name it. */
+function routeName(path: string): string {
+  if (outputJobId(path) !== undefined) return outputRoute;
+  return progressTask(path) === undefined ? path : bulkProgressRoute;
 }
 
 /** Metrics of many queues take long, so callers take turns as with other reads. Meanwhile they can leave, or lose their access. */

@@ -2992,7 +2992,8 @@ export type HeartbeatJobUpdate = Message<"corvo.v1.HeartbeatJobUpdate"> & {
   usage?: UsageReport | undefined;
 
   /**
-   * This field exists only for clients of Corvo 0.3, and the server ignores it.
+   * Text to append to the job's output, such as a model's tokens. A resent heartbeat appends it again, so prefer
+   * `AppendOutput`, which is safe to retry.
    *
    * @generated from field: string stream_delta = 4;
    */

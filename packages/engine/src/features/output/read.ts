@@ -1,0 +1,122 @@
+// Reads a job's output. A query returns a list of pages that refer to the stored entries, so that the caller can load and
+// send one page at a time. A finished job's `end` entry is not stored, but derived from the job's record in the archive.
+
+import { create } from "@bufbuild/protobuf";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { OutputTailReader } from "@corvo/gen/corvo/internal/v1/output_fast.js";
+import { OutputBlockSchema } from "@corvo/gen/corvo/internal/v1/output_pb.js";
+import { type OutputEntry, OutputEntrySchema, ReadOutputResponseSchema } from "@corvo/gen/corvo/v1/output_pb.js";
+import type { JobRef } from "../../core/hooks.js";
+import { archivedOwnedRecords, ownedRecords } from "../../core/owned-records.js";
+import { rangeOf, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
+import { canAccess, findSeq40 } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import type { AnyTable } from "../../core/table.js";
+import { decode, fieldEnd, noBytes } from "../../core/tables/bytes.js";
+import type { Tenant } from "../../core/tenant.js";
+import type { ParsedId } from "../../lifecycle/reads.js";
+import { blocks, type Ending, endEntry, tails } from "./entries.js";
+
+const blocksPerPage = 8;
+
+export interface OutputPage {
+  /** The values that `read` needs. Warm them first, so that the main thread does not wait for the disk. */
+  readonly values: readonly ValueRange[];
+  /** Returns the entries, without those that were erased after the query. Throws if they are damaged. */
+  read(): OutputEntry[];
+}
+
+/** A job's output at one moment. It stays valid when the job changes. */
+export interface JobOutput {
+  /** The pages with the requested entries, oldest first. The first page can start with earlier entries. */
+  readonly pages: OutputPage[];
+  /** Whether the job has finished, so that its last entry is an `end`. */
+  readonly isFinished: boolean;
+}
+
+/** Returns an unfinished job's entries whose number is above `after`, or undefined if there is no such job. */
+export function liveOutput(s: State, tenant: Tenant, id: ParsedId, after: number): JobOutput | undefined {
+  const row = findSeq40(s, tenant, id.createdMs, id.seq40);
+  return row < 0 ? undefined : outputOfRow(s, row, after);
+}
+
+/** Works like `liveOutput` for an archive record. The caller must have checked that the tenant may see it. */
+export function archivedOutput(s: State, _tenant: Tenant, record: Uint8Array, after: number): JobOutput {
+  const job = new ArchivedJobReader().read(record);
+  const { seq, createdMs } = job;
+  return outputOf(s, { seq, createdMs }, (table) => archivedOwnedRecords(table, job), after, job);
+}
+
+/** Someone who follows a job's output. */
+export interface OutputFollower {
+  /** The number of the last entry that the follower has. */
+  readonly after: number;
+  /**
+   * Is called in the middle of a log entry, so it must not use the engine. If the job has finished, it gets the rest of
+   * the output, because retention may delete the job before the follower could look it up.
+   */
+  changed(rest: JobOutput | undefined): void;
+}
+
+/** Tells a follower when an unfinished job gets output, finishes or is deleted, until the returned function is called. */
+export function watchOutput(
+  s: State,
+  tenant: Tenant,
+  id: ParsedId,
+  follower: OutputFollower,
+): (() => void) | undefined {
+  const found = findSeq40(s, tenant, id.createdMs, id.seq40);
+  if (found < 0) return undefined;
+  return s.watchJob(s.jobs.seq(found), (row, state) => {
+    if (state === 0 || !canAccess(tenant, s.queueOfJob(row))) return follower.changed(undefined);
+    const ending = { state, endedMs: s.logTimeMs, attempt: s.jobs.attempt(row) };
+    follower.changed(outputOfRow(s, row, follower.after, ending));
+  });
+}
+
+function outputOfRow(s: State, row: number, after: number, ending?: Ending): JobOutput {
+  const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
+  return outputOf(s, job, (table) => ownedRecords(s, table, row).map(({ bytes }) => bytes), after, ending);
+}
+
+function outputOf(
+  s: State,
+  job: JobRef,
+  records: (table: AnyTable) => Uint8Array[],
+  after: number,
+  ending?: Ending,
+): JobOutput {
+  const tail = new OutputTailReader().read(records(tails)[0] ?? noBytes);
+  const pages = after < tail.sealedSeq ? pagesOfBlocks(s, job, records(blocks), after) : [];
+  const end = ending ? [create(OutputEntrySchema, { seq: BigInt(tail.lastSeq + 1), ...endEntry(ending) })] : [];
+  if (after < tail.lastSeq + end.length)
+    pages.push({ values: [], read: () => [...entriesInTail(tail, after), ...end] });
+  return { pages, isFinished: ending !== undefined };
+}
+
+/** Decodes only the entries above `after`, because a follower usually needs just the last one. */
+function entriesInTail({ buf, entriesStart, entriesEnd, sealedSeq }: OutputTailReader, after: number): OutputEntry[] {
+  let start = entriesStart;
+  for (let seq = sealedSeq; seq < after; seq++) start = fieldEnd(buf, start, entriesEnd);
+  return decode(ReadOutputResponseSchema, buf.subarray(start, entriesEnd)).entries;
+}
+
+function pagesOfBlocks(s: State, job: JobRef, records: Uint8Array[], after: number): OutputPage[] {
+  const first = records.findLastIndex((bytes) => decode(OutputBlockSchema, bytes).lastSeq <= after) + 1;
+  const pages: OutputPage[] = [];
+  for (let at = first; at < records.length; at += blocksPerPage) {
+    const references = records.slice(at, at + blocksPerPage).map((bytes) => decode(OutputBlockSchema, bytes).entries);
+    pages.push({
+      values: references.map((reference) => rangeOf(reference)),
+      read: () => references.flatMap((reference) => readBlock(s, job, reference)),
+    });
+  }
+  return pages;
+}
+
+function readBlock(s: State, job: JobRef, reference: Uint8Array): OutputEntry[] {
+  const bytes = readValue(s, job, "output", reference);
+  if (!(bytes instanceof ValueUnreadable)) return decode(ReadOutputResponseSchema, bytes).entries;
+  if (bytes.cause === undefined) return [];
+  throw s.options.values?.errorFor?.(bytes) ?? bytes;
+}

@@ -1,0 +1,128 @@
+// Job tokens let a browser follow one job and send it some signals. A token is a signed statement of who created it and
+// what it allows. It is not stored anywhere, so every node accepts it, also after a restart. A request with a token runs as
+// the token's creator with further restrictions, so the token loses any access that its creator loses.
+
+import { timingSafeEqual } from "node:crypto";
+import { type BrowserTokens, RpcError } from "@corvo/transport";
+import { outputJobId } from "../util/event-source.js";
+import { credentialOf, headerOf } from "./credential.js";
+import { type Directory, unauthenticated } from "./key-directory.js";
+import { type Identity, type JobToken, Principal } from "./principal.js";
+import { forbidden } from "./refusals.js";
+import { type Sessions, subjectOf } from "./sessions.js";
+import type { SigningKeys } from "./signing-keys.js";
+
+const prefix = "corvo_job.";
+const tokenPattern = /^corvo_job\.([\w-]+)\.([\w-]{43})$/;
+
+/** The content of a token. */
+interface Claims extends JobToken {
+  namespace: string;
+  /** The creator, as a session names it. It is empty if the server had no authentication. */
+  subject: string;
+  /** The creator's session, if it had one. */
+  session?: { id: string; expiresAtMs: number };
+}
+
+export function isJobToken(credential: string): boolean {
+  return credential.startsWith(prefix);
+}
+
+export class JobTokens {
+  constructor(
+    private readonly directory: Directory,
+    private readonly sessions: Sessions,
+    private readonly keys: SigningKeys,
+  ) {}
+
+  /** Creates a token. It expires earlier than requested if its creator's credential does. */
+  create({ identity, namespace, session }: Principal, wanted: JobToken): { token: string; expiresAtMs: number } {
+    const signedIn = session ?? this.sessions.implicit(identity);
+    const expiresAtMs = Math.min(
+      wanted.expiresAtMs,
+      identity.expiresAtMs || Infinity,
+      signedIn?.expiresAtMs ?? Infinity,
+    );
+    const claims: Claims = {
+      ...wanted,
+      expiresAtMs,
+      namespace,
+      subject: signedIn?.subject ?? subjectOf(identity),
+      session: signedIn && { id: signedIn.id, expiresAtMs: signedIn.expiresAtMs },
+    };
+    const body = Buffer.from(JSON.stringify(claims)).toString("base64url");
+    return {
+      token: `${prefix}${body}.${this.keys.derive(this.covered(body, claims)).toString("base64url")}`,
+      expiresAtMs,
+    };
+  }
+
+  /** Returns the caller that a genuine token stands for. `Guard.lost` checks whether the token and its creator are still valid. */
+  verify(text: string): Principal | RpcError {
+    const [, body = "", signature = ""] = tokenPattern.exec(text) ?? [];
+    const claims = parseClaims(body);
+    const given = Buffer.from(signature, "base64url");
+    if (
+      claims === undefined ||
+      !this.keys.allDerived(this.covered(body, claims)).some((one) => timingSafeEqual(one, given))
+    )
+      return invalidToken();
+    const { subject, namespace } = claims;
+    const session = claims.session && this.sessions.sessionOf(claims.session.id, subject, claims.session.expiresAtMs);
+    const found: Identity | RpcError | undefined =
+      subject === "" ? this.directory.identify("") : this.sessions.identityOf(session ?? claims, namespace);
+    // `valid` also loads the permissions of a new identity, which must happen before it gets a principal.
+    const identity = found === undefined || found instanceof RpcError ? undefined : this.directory.valid(found);
+    if (identity === undefined || identity instanceof RpcError) return invalidToken();
+    return new Principal(identity, namespace, session, claims);
+  }
+
+  /** The signature also covers the creator's mark, so that a token stays invalid when a disabled key is enabled again. */
+  private covered(body: string, { subject }: Claims): string {
+    return `job token ${body} ${this.sessions.markOf(subject)}`;
+  }
+}
+
+/** Parses claims whose signature has not been checked yet. */
+function parseClaims(body: string): Claims | undefined {
+  try {
+    const claims = JSON.parse(Buffer.from(body, "base64url").toString());
+    return typeof claims.subject === "string" ? claims : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function invalidToken(): RpcError {
+  return unauthenticated(
+    "The job token is invalid, or the credential that created it was revoked. Create a new token.",
+  );
+}
+
+/** Throws if the caller has a token for another job. */
+export function checkTokenJob(who: Principal | undefined, jobId: string): void {
+  if (who?.token !== undefined && who.token.jobId !== jobId)
+    throw forbidden(`This token is only valid for job ${who.token.jobId}. Create a token for the job that you need.`);
+}
+
+function acceptsToken(url: string): boolean {
+  return outputJobId(url) !== undefined || url.split("?", 1)[0] === "/api/v1/signals";
+}
+
+/** Lets pages of any origin use job tokens, and takes tokens out of URLs before anything can log them. */
+export const browserTokens: BrowserTokens = {
+  moveToHeader(url, headers) {
+    if (!acceptsToken(url)) return url;
+    const [path] = url.split("?", 1);
+    const query = new URLSearchParams(url.slice(path.length));
+    const token = query.get("token");
+    if (token === null) return url;
+    // Anything else, such as an API key, is rejected as an invalid token.
+    headers["x-api-key"] = tokenPattern.test(token) ? token : prefix;
+    query.delete("token");
+    return query.size === 0 ? path : `${path}?${query}`;
+  },
+  // A preflight request has no credential.
+  allowsAnyOrigin: (url, headers, verb) =>
+    acceptsToken(url) && (verb === "OPTIONS" || isJobToken(credentialOf(headerOf({ headers })))),
+};

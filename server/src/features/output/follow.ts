@@ -1,0 +1,142 @@
+// Reads and follows a job's output, for both `ReadOutput` and the server-sent events. Entries come from this node's engine,
+// which has only committed entries and numbers them like every other node. A reader can therefore resume anywhere.
+
+import { create } from "@bufbuild/protobuf";
+import type { JobOutput, OutputFollower, Reads } from "@corvo/engine";
+import { type OutputEntry, OutputEntrySchema, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
+import { parseJobId, timestamp } from "@corvo/protocol";
+import { type RpcError, rejected } from "@corvo/transport";
+import { checkTokenJob } from "../../auth/job-tokens.js";
+import type { Principal } from "../../auth/principal.js";
+import { callerFrom } from "../../rpc/context.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { jobNotFound, readFinished } from "../../rpc/find-job.js";
+
+const keepaliveMs = 15_000;
+
+export interface OutputQuery {
+  jobId: string;
+  after: number;
+  follow: boolean;
+}
+
+/** Returns the error for a node that cannot tell whether it has all of a job's output. */
+export function noLeader(): RpcError {
+  return rejected("UNAVAILABLE", "This node cannot reach the leader. Try again.", { retryAfterMs: 1000 });
+}
+
+/** One client's position in the output of one job. */
+export class OutputReader implements OutputFollower {
+  after: number;
+  private readonly id;
+  private readonly engine: Reads;
+  private hasChanged = false;
+  private rest: JobOutput | undefined;
+  private stopWatching: (() => void) | undefined;
+  private wake = (): void => {};
+
+  /** Throws if the caller has a token for another job. `signal` stops the reader. */
+  constructor(
+    private readonly deps: RpcDeps,
+    private readonly who: Principal | undefined,
+    private readonly query: OutputQuery,
+    private readonly signal: AbortSignal,
+  ) {
+    checkTokenJob(who, query.jobId);
+    const id = parseJobId(query.jobId);
+    if (id === undefined) throw jobNotFound(query.jobId.slice(0, 64));
+    this.id = id;
+    this.after = query.after;
+    this.engine = deps.replica.engine.reads(callerFrom(who));
+    signal.addEventListener("abort", () => this.wake());
+  }
+
+  /**
+   * Yields the entries in batches. The first batch comes without waiting for the job, and an empty batch keeps the
+   * connection alive. It yields nothing at all if the client already has the job's `end`, and throws if there is no such job.
+   */
+  async *batches(): AsyncGenerator<OutputEntry[]> {
+    try {
+      let output = await this.lookUp();
+      if (output === undefined) throw jobNotFound(this.query.jobId);
+      if (output.pages.length === 0 && !output.isFinished) yield [];
+      while (output !== undefined) {
+        yield* this.read(output);
+        if (output.isFinished || !this.query.follow) return;
+        yield* this.keepAliveUntilChanged();
+        if (this.signal.aborted) return;
+        output = this.rest ?? (await this.lookUp());
+      }
+      const at = timestamp(this.deps.nowMs());
+      yield [create(OutputEntrySchema, { seq: BigInt(this.after + 1), kind: OutputKind.END, state: "deleted", at })];
+    } finally {
+      this.stopWatching?.();
+    }
+  }
+
+  changed(rest: JobOutput | undefined): void {
+    this.hasChanged = true;
+    this.rest = rest;
+    this.wake();
+  }
+
+  /** Finds the output in memory or in the archive. It tries again if the job changes while the archive is being read. */
+  private async lookUp(): Promise<JobOutput | undefined> {
+    const { engine, id } = this;
+    for (let attempt = 0; attempt < 5; attempt++) {
+      this.hasChanged = false;
+      this.stopWatching ??= engine.watchOutput(id, this);
+      const seq = engine.finishedSeq(id);
+      if (seq === undefined) return engine.liveOutput(id, this.after);
+      const index = engine.appliedIndex;
+      const found = await readFinished(this.deps, seq);
+      if (found && engine.readArchived(found.bytes, found.place)?.id === this.query.jobId)
+        return engine.archivedOutput(found.bytes, this.after);
+      if (engine.appliedIndex === index) break;
+    }
+    return undefined;
+  }
+
+  private async *read({ pages }: JobOutput): AsyncGenerator<OutputEntry[]> {
+    for (const page of pages) {
+      if (page.values.length > 0) {
+        await this.deps.archive.warm(page.values);
+        // Other requests get a turn even if the values were in memory.
+        await new Promise<void>((resolve) => this.deps.clock.soon(resolve));
+      }
+      if (this.signal.aborted) return;
+      yield this.advance(page.read());
+    }
+  }
+
+  /** Returns the new entries that the caller may see, with a `gap` in the place of any that are missing. */
+  private advance(entries: OutputEntry[]): OutputEntry[] {
+    const batch: OutputEntry[] = [];
+    for (const entry of entries) {
+      const seq = Number(entry.seq);
+      if (seq <= this.after) continue;
+      if (seq > this.after + 1)
+        batch.push(create(OutputEntrySchema, { seq: entry.seq - 1n, kind: OutputKind.GAP, at: entry.at }));
+      if (entry.kind !== OutputKind.LOG || this.who?.token?.logs !== false) batch.push(entry);
+      this.after = seq;
+    }
+    return batch;
+  }
+
+  /** Throws if this node is cut off from its cluster, because the client would then wait forever. */
+  private async *keepAliveUntilChanged(): AsyncGenerator<OutputEntry[]> {
+    const { clock, cluster } = this.deps;
+    while (!this.hasChanged && !this.signal.aborted) {
+      const isIdle = await new Promise<boolean>((resolve) => {
+        const cancel = clock.after(keepaliveMs, () => resolve(true));
+        this.wake = () => {
+          cancel();
+          resolve(false);
+        };
+      });
+      if (!isIdle) return;
+      if (cluster?.hasPeers && (cluster.leader === undefined || !cluster.isRecent)) throw noLeader();
+      yield [];
+    }
+  }
+}

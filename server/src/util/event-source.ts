@@ -1,0 +1,29 @@
+// Helps to keep a browser's `EventSource` connected to a job's output. An `EventSource` reconnects when a stream closes, but
+// gives up for good on an error status. A node that cannot serve it at the moment therefore sends an empty stream.
+
+import type { ServerResponse } from "node:http";
+import type { NodeRequest, NodeResponse } from "@corvo/transport";
+
+const reconnectMs = 1000;
+
+/** Returns the ID in `/api/v1/jobs/{id}/output`, which may have a query, or undefined for any other URL. */
+export function outputJobId(url: string): string | undefined {
+  return /^\/api\/v1\/jobs\/([^/?]+)\/output(?:\?|$)/.exec(url)?.[1];
+}
+
+/** Reports whether a request follows a job's output in the way that an `EventSource` does. */
+export function isOutputEventSource({ url = "", headers }: NodeRequest): boolean {
+  return outputJobId(url) !== undefined && headers.accept === "text/event-stream" && !url.includes("follow=false");
+}
+
+/** Sends the head of an event stream, and tells the client how soon to reconnect. */
+export function beginEventStream(response: NodeResponse): ServerResponse {
+  const res = response as ServerResponse;
+  res.writeHead(200, {
+    "Content-Type": "text/event-stream",
+    "Cache-Control": "no-store, no-transform",
+    "X-Accel-Buffering": "no",
+  });
+  res.write(`retry: ${reconnectMs}\n\n`);
+  return res;
+}
