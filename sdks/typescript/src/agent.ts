@@ -1,7 +1,20 @@
 // What a worker reports at the end of an attempt or of an agent job's iteration, including its token usage.
 import type { UsageReport } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { Usage } from "./step.js";
 import type { Artifact } from "./types.gen.js";
+
+/** The tokens and cost of a model call or another paid operation. Budgets and usage reports are based on it. */
+export interface Usage {
+  inputTokens?: number;
+  outputTokens?: number;
+  /** Tokens written to a prompt cache. */
+  cacheCreationTokens?: number;
+  /** Tokens read from a prompt cache. */
+  cacheReadTokens?: number;
+  model?: string;
+  provider?: string;
+  /** The cost in US dollars, 0 to 1,000,000. Default: 0. */
+  costUsd?: number;
+}
 
 /** What to store at the end of an agent job's iteration. */
 export interface IterationOptions {
@@ -41,4 +54,19 @@ export function usageReport(usage: Usage | undefined): UsageFields | undefined {
     provider: String(usage.provider ?? ""),
     costUsd: Number(usage.costUsd ?? 0),
   };
+}
+
+/** Converts a usage report, and leaves out the fields that are zero or empty. */
+export function usageOf(message: { [Name in keyof Usage]?: Usage[Name] | bigint }): Usage {
+  const names = [
+    "inputTokens",
+    "outputTokens",
+    "cacheCreationTokens",
+    "cacheReadTokens",
+    "model",
+    "provider",
+    "costUsd",
+  ];
+  const given = names.map((name) => [name, message[name as keyof Usage]] as const).filter(([, value]) => value);
+  return Object.fromEntries(given.map(([name, value]) => [name, typeof value === "bigint" ? Number(value) : value]));
 }

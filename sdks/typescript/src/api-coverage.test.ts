@@ -101,7 +101,7 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
   await client.batches.create(later);
   await client.fetch(["q"], names);
   await client.ack("j", { ...end, artifacts: [{ name: "n", url: "u" }] });
-  await client.step("j", { ...end, jobs, keep: true });
+  await client.commit("j", { ...end, jobs, keep: true });
   await client.fail("j", "e", { fence: 1, backtrace: "b", retryAfterMs: 1, final: true, limits });
   const flags = { cancel: true, countAttempt: true, unstarted: true };
   await client.release("j", { ...flags, fence: 1, checkpoint: 1, delayMs: 1, reason: "r", limits });

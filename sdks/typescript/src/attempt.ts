@@ -1,8 +1,10 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
-import type { JobContext } from "./delivery.js";
+import type { Delivery, JobContext } from "./delivery.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
 import { type StandardSchema, validated } from "./schema.js";
+import { StepFailed } from "./steps/api.js";
+import { scopes } from "./steps/scope.js";
 import { inTrace, isTracing } from "./trace.js";
 
 /**
@@ -34,28 +36,36 @@ export interface Handling {
  * rejects.
  */
 export async function attempt(
-  context: JobContext,
+  delivery: Delivery,
   handling: Handling | undefined,
   middleware: readonly Middleware[],
 ): Promise<Verdict> {
-  const { job } = context;
+  const { job } = delivery;
+  delivery.handling = handling;
   try {
+    if (job.stepsCursor !== "") await delivery.openExecution().load();
     // Most attempts need no wrapper, and each one costs promises.
-    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing();
-    const returned = await (isPlain
-      ? handling.handler(job.payload, context)
-      : inTrace(job, () => through(middleware, context, () => validateAndHandle(context, handling))));
-    return verdictOn(returned, job);
+    const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing() && !scopes.coverHandlers;
+    const returned = await (isPlain ? delivery.run(handling.handler) : runWrapped(delivery, middleware));
+    const halt = delivery.execution?.halt;
+    return delivery.conclude(halt && !halt.stepError ? halt.verdict : verdictOn(returned, job));
   } catch (thrown) {
-    return verdictOnError(thrown, context, handling);
+    const halt = delivery.execution?.halt;
+    const isDecided = halt && (!halt.stepError || halt.stepError.thrown === thrown);
+    return delivery.conclude(isDecided ? halt.verdict : await verdictOnError(thrown, delivery, handling));
   }
 }
 
-async function validateAndHandle(context: JobContext, handling: Handling | undefined): Promise<unknown> {
-  const { job } = context;
+function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Promise<unknown> {
+  const run = () => inTrace(delivery.job, () => through(middleware, delivery, () => validateAndHandle(delivery)));
+  return scopes.coverHandlers ? scopes.storage.run({ delivery, step: "" }, run) : run();
+}
+
+async function validateAndHandle(delivery: Delivery): Promise<unknown> {
+  const { job, handling } = delivery;
   if (!handling) throw new Error(`This worker has no handler for queue "${job.queue}". Add one with worker.handle().`);
   if (handling.schema) job.restore(await validated(handling.schema, job.payload));
-  return handling.handler(job.payload, context);
+  return delivery.run(handling.handler);
 }
 
 /**
@@ -76,6 +86,7 @@ export async function verdictOnError(
   }
 }
 
+/** A step that has failed for good would fail in every further attempt too. */
 function failed(thrown: unknown): Verdict {
-  return { call: "fail", thrown, how: {} };
+  return { call: "fail", thrown, how: thrown instanceof StepFailed ? { final: true } : {} };
 }

@@ -141,7 +141,7 @@ test("a chain adds each step with the result of the one before, and its end", as
 test("an atomic step can end its chain", async () => {
   await client.enqueue("sdk.exits", {}, { chain: chainOf([{ job: "sdk.never" }]) });
   const { id } = await take("sdk.exits");
-  await client.step(id, { exitChain: true });
+  await client.commit(id, { exitChain: true });
   expect(await client.batches.chain((await client.job(id)).chainId)).toMatchObject({ state: "exited", step: 0 });
 });
 

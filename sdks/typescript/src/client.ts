@@ -1,13 +1,17 @@
 // The client that applications use. It inherits the calls of producers and workers from work-calls.ts and the generated
 // administrative calls from calls.gen.ts, and adds the calls that stream or that combine several requests.
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { Access, Batches, Budgets } from "./admin.js";
 import { ClientBase } from "./calls.gen.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { checkedInteger, checkedText, checkedType } from "./conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "./converters.gen.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
 import type { JobDefinition, JobId } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
+import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "./job-records.js";
 import { exactJson, jsonText } from "./json.js";
 import { withMinIndex } from "./min-index.js";
 import type { Connecting } from "./node-transport.js";
@@ -169,6 +173,70 @@ export class CorvoClient extends ClientBase {
   }
 
   /**
+   * Sends a signal to a job, which receives it with `job.waitFor`. If the job is not waiting yet, the signal is kept.
+   * Identify the job by its ID, or by its queue and unique key. `value` can be up to 256 KiB as JSON.
+   *
+   * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
+   * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has 1,000 unread signals.
+   */
+  async signal(
+    job: string | { queue: string; uniqueKey: string },
+    name: string,
+    value: unknown = true,
+    options: ChangeOptions = {},
+  ): Promise<{ jobId: string; step: string }> {
+    checkOptions("signal", options, changeOptionNames);
+    const target =
+      job && typeof job === "object"
+        ? { queue: checkedText(job.queue, "queue"), uniqueKey: checkedText(job.uniqueKey, "uniqueKey") }
+        : { jobId: checkedText(job, "jobId") };
+    const request = { ...target, name: checkedText(name, "name"), valueJson: exactJson(value, "signal's value") };
+    const { jobId, step } = await this.caller.change(options, (call, requestId) =>
+      this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
+    );
+    return { jobId, step };
+  }
+
+  /** Returns a job's steps and unread signals. Rejects with the reason `NOT_FOUND` if the job does not exist. */
+  async steps(id: string, options: CallOptions = {}): Promise<JobSteps> {
+    checkOptions("steps", options, callOptionNames);
+    const request = { jobId: checkedText(id, "jobId"), cursor: "" };
+    const records = new Map<string, StepRecord>();
+    for (;;) {
+      const page = await this.repeat(options, (call) => this.caller.stub(StepService).listSteps(request, call));
+      if (page.restarted) records.clear();
+      for (const record of page.steps) records.set(record.name, record);
+      if (!page.hasMore) return decodeSteps(records.values(), page.unreadSignals);
+      request.cursor = page.cursor;
+    }
+  }
+
+  /**
+   * Streams a job's output until the job has finished, you leave the loop, or you abort the signal. After a lost
+   * connection, it resumes without a gap or a duplicate. Throws with the reason `NOT_FOUND` if the job does not exist.
+   *
+   * @param options `after` skips the entries up to that `seq`. With `follow: false`, you get only the stored entries.
+   */
+  async *output(
+    id: string,
+    options: { after?: number; follow?: boolean; signal?: AbortSignal } = {},
+  ): AsyncGenerator<OutputEntry, void, undefined> {
+    checkOptions("output", options, { after: true, follow: true, signal: true });
+    const request = {
+      jobId: checkedText(id, "jobId"),
+      after: BigInt(checkedInteger("after", options.after ?? 0, 0)),
+      follow: checkedType("follow", options.follow ?? true, "boolean"),
+    };
+    const open = (signal: AbortSignal) => this.caller.stub(OutputService).readOutput({ ...request }, { signal });
+    const tries = request.follow ? undefined : this.tries;
+    for await (const { entries } of this.reconnecting(open, { signal: options.signal, tries }))
+      for (const entry of entries) {
+        request.after = entry.seq;
+        yield decodeOutputEntry(entry);
+      }
+  }
+
+  /**
    * Streams a consistent backup of all data while the server keeps running. Write the chunks to a file in order. The call
    * needs an admin's key, and is not retried.
    */
@@ -223,7 +291,25 @@ export class CorvoClient extends ClientBase {
       signal: true,
     });
     let lastEventId = BigInt(filter.after ?? 0);
-    const { signal } = filter;
+    const request = {
+      queues: [...(filter.queues ?? [])],
+      jobIds: [...(filter.jobIds ?? [])],
+      types: [...(filter.types ?? [])],
+      fromNow: filter.fromNow ?? false,
+    };
+    const open = (signal: AbortSignal) => this.rpc.worker.subscribe({ ...request, lastEventId }, { signal });
+    for await (const event of this.reconnecting(open, { signal: filter.signal, isEndless: true })) {
+      if (event.seq === 0n) continue; // a keep-alive message
+      lastEventId = event.seq;
+      yield decodeEvent(event);
+    }
+  }
+
+  /** Opens a stream again whenever its connection is lost. An endless stream is also reopened if the server closes it. */
+  private async *reconnecting<Message>(
+    open: (signal: AbortSignal) => AsyncIterable<Message>,
+    { signal, isEndless, tries = Infinity }: { signal?: AbortSignal; isEndless?: boolean; tries?: number },
+  ): AsyncGenerator<Message, void, undefined> {
     for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
       // The stream ends when the caller's signal fires or the client is closed.
       const stream = new AbortController();
@@ -231,24 +317,17 @@ export class CorvoClient extends ClientBase {
       signal?.addEventListener("abort", end);
       this.life.signal.addEventListener("abort", end);
       try {
-        const request = {
-          queues: [...(filter.queues ?? [])],
-          jobIds: [...(filter.jobIds ?? [])],
-          types: [...(filter.types ?? [])],
-          lastEventId,
-          fromNow: filter.fromNow ?? false,
-        };
-        for await (const event of this.rpc.worker.subscribe(request, { signal: stream.signal })) {
+        for await (const message of open(stream.signal)) {
           failures = 0;
-          if (event.seq === 0n) continue; // a keep-alive message
-          lastEventId = event.seq;
-          yield decodeEvent(event);
+          yield message;
         }
+        if (!isEndless) return;
       } catch (thrown) {
         if (stream.signal.aborted) return;
         const error = toCorvoError(thrown);
-        if (!error.retryable && !error.outcomeUnknown) throw error;
+        if ((!error.retryable && !error.outcomeUnknown) || failures + 1 >= tries) throw error;
       } finally {
+        end(); // The caller may have left its loop.
         signal?.removeEventListener("abort", end);
         this.life.signal.removeEventListener("abort", end);
       }

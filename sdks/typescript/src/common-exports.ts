@@ -1,9 +1,10 @@
 // The exports that the entry points for Node and for browsers have in common.
 export type { Access, Batches, BudgetLimits, BudgetScope, Budgets, CallerIdentity } from "./admin.js";
-export type { IterationOptions } from "./agent.js";
+export type { IterationOptions, Usage } from "./agent.js";
 export type { Agents, Limits, Webhooks } from "./calls.gen.js";
 export * from "./client.js";
 export * from "./client-options.js";
+export type { CommitOptions, Committed } from "./commit.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
 export { FetchedJob, type HeartbeatAnswer, type WorkerFacts, type WorkerOrder } from "./fetched-job.js";
 export type { FlowOptions, LimitUseOptions, SequenceOptions } from "./flow.js";
@@ -18,12 +19,12 @@ export {
   type JobId,
 } from "./job.js";
 export type { AgentLimits, ChainOptions, EnqueueOptions, FollowUpOptions } from "./job-options.js";
+export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "./job-records.js";
 export type { LimitReport, LimitReportOptions } from "./limit-reports.js";
 export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
 export type { Backoff } from "./retry.js";
 export type { JobSchedule, ScheduleOptions, Schedules } from "./schedules.js";
 export type { StandardSchema } from "./schema.js";
 export type { BulkOptions, PageOptions, Search } from "./search.js";
-export type { StepOptions, Stepped, Usage } from "./step.js";
 export type * from "./types.gen.js";
 export type { FailedStatus, Heartbeat, JobToAdd, ReleaseOptions } from "./work-calls.js";

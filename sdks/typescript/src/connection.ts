@@ -80,7 +80,7 @@ export class Connection {
   readonly routes: FrameRoutes;
   /** @internal */
   protected readonly enqueuer: Enqueuer | undefined;
-  private readonly tries: number;
+  protected readonly tries: number;
 
   constructor(protected readonly options: ClientOptions) {
     checkOptions("CorvoClient", options, clientOptionNames);

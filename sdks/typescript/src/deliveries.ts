@@ -6,16 +6,19 @@ import type { AckFields } from "./agent.js";
 import { attempt, type Handling, verdictOnError } from "./attempt.js";
 import type { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
-import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
+import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "./errors.js";
 import { describe } from "./failure.js";
 import { FetchedJob } from "./fetched-job.js";
 import type { WorkerCounters } from "./health.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
+import { encodeReports } from "./limit-reports.js";
+import { bytesAtMost } from "./message-size.js";
 import type { Middleware } from "./middleware.js";
 import type { Verdict } from "./outcome.js";
 import { Prefetch } from "./prefetch.js";
 import { newRequestId } from "./requests.js";
 import { jitteredMs, pause } from "./retry.js";
+import { StepBackend } from "./steps/backend.js";
 import type { ReleaseOptions } from "./work-calls.js";
 import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 
@@ -60,6 +63,7 @@ export class Deliveries {
   private stuck = 0;
   private reports = 0;
   private readonly prefetch: Prefetch;
+  private readonly backend: StepBackend;
   private turnStartMs = 0;
   private overdueTimer: NodeJS.Timeout | undefined;
   private isStopping = false;
@@ -75,6 +79,9 @@ export class Deliveries {
     private readonly loop: Loop,
   ) {
     this.prefetch = new Prefetch(worker.options.concurrency, worker.options.prefetch);
+    this.backend = new StepBackend(worker.client, this.over.signal, (error, retryInMs) =>
+      worker.emit({ type: "connection_lost", during: "steps", error, retryInMs }),
+    );
     setMaxListeners(0, this.over.signal); // every report listens
   }
 
@@ -107,7 +114,7 @@ export class Deliveries {
   take(jobs: readonly FetchBatchJob[]): void {
     if (jobs.length === 0) return;
     const nowMs = performance.now();
-    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.worker.client, this.onLost, nowMs));
+    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.backend, this.onLost, nowMs));
     for (const delivery of taken) {
       this.held.get(delivery.job.id)?.lose(); // no heartbeat will ask for the earlier attempt any more
       this.held.set(delivery.job.id, delivery);
@@ -120,7 +127,7 @@ export class Deliveries {
       this.prefetch.suspend(nowMs);
       this.waiting.unshift(...urgent);
     }
-    const mustNotWait = (one: Delivery) => one.job.attempt >= one.job.maxAttempts || urgent.includes(one);
+    const mustNotWait = (one: Delivery) => one.job.attemptsLeft === 0 || urgent.includes(one);
     if (this.isNextLarge && !this.waiting.some(mustNotWait)) this.loop.wake();
     else this.startWaiting();
     if (this.isStopping) return this.releaseWaiting();
@@ -244,7 +251,10 @@ export class Deliveries {
 
   /** Tells the server how an attempt has ended. If that is impossible, the lease expires by itself. */
   private report(delivery: Delivery, verdict: Verdict): void {
-    if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.fields);
+    const flushing = delivery.output?.flush();
+    if (flushing) void this.counted(flushing).then(() => this.report(delivery, verdict));
+    else if (verdict.call === "suspend") void this.suspend(delivery, verdict.steps, verdict.count);
+    else if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.fields);
     else if (verdict.call === "release") {
       delivery.notePause(verdict.by);
       void this.release(delivery, verdict.how);
@@ -252,6 +262,20 @@ export class Deliveries {
     // An error that was caused by the shutdown is not the job's fault, so the job is released.
     else if (verdict.by === undefined && delivery.interrupted && this.isGivingUp) void this.release(delivery, {});
     else void this.fail(delivery, verdict.thrown, verdict.how);
+  }
+
+  /** Gives up the lease until `count` of the steps have finished. Never rejects. */
+  private async suspend(delivery: Delivery, steps: string[], count: number): Promise<void> {
+    const { job, limitReports, execution } = delivery;
+    const suspend = { steps, count, limits: encodeReports(limitReports) };
+    const update = { jobId: job.id, fence: BigInt(job.fence), cursor: execution?.journal.records.cursor, suspend };
+    try {
+      await this.counted(this.backend.write(update, bytesAtMost(update)));
+    } catch (thrown) {
+      // After a lost response, the server rejects the retry because the job is already suspended.
+      if (!isLeaseLost(thrown)) return this.fail(delivery, thrown);
+    }
+    this.forget(delivery, { type: "suspended", job });
   }
 
   /** Reports a failed attempt. Never rejects. */
@@ -290,8 +314,7 @@ export class Deliveries {
     keepsTrying = true,
   ): Promise<T> {
     const once = { requestId: newRequestId(), signal: this.over.signal };
-    this.reports++;
-    try {
+    const retry = async () => {
       for (;;) {
         try {
           return await call(once);
@@ -301,6 +324,15 @@ export class Deliveries {
           await pause(jitteredMs(30, this.worker.client.backoff), this.over.signal);
         }
       }
+    };
+    return this.counted(retry());
+  }
+
+  /** Counts a report towards `reportsMax` while it waits for the server. */
+  private async counted<T>(report: Promise<T>): Promise<T> {
+    this.reports++;
+    try {
+      return await report;
     } finally {
       if (this.reports-- === reportsMax) this.loop.wake();
     }

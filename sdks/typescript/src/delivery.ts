@@ -1,13 +1,20 @@
 // A job while a worker holds it, which is also the context that its handler receives.
-import type { CorvoClient } from "./client.js";
-import { CorvoError } from "./errors.js";
+import type { Usage } from "./agent.js";
+import type { Handler, Handling } from "./attempt.js";
+import type { CommitOptions, Committed } from "./commit.js";
+import { CorvoError, isLeaseLost } from "./errors.js";
 import type { FetchedJob } from "./fetched-job.js";
 import { type LimitReport, withCharge, withPause } from "./limit-reports.js";
-import type { Ending } from "./outcome.js";
-import type { StepOptions, Stepped, Usage } from "./step.js";
+import type { Ending, Verdict } from "./outcome.js";
+import type { OutputCalls, StepCalls } from "./steps/api.js";
+import type { StepBackend } from "./steps/backend.js";
+import * as calls from "./steps/calls.js";
+import { Execution } from "./steps/execution.js";
+import { Output, OutputWriter } from "./steps/output.js";
+import { currentStep } from "./steps/scope.js";
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
-export interface JobContext<Payload = unknown> {
+export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
   /** The job, with its ID, attempt number, tags, flow and last checkpoint. */
   readonly job: FetchedJob<Payload>;
   /**
@@ -21,7 +28,7 @@ export interface JobContext<Payload = unknown> {
    * `signal.reason` is a `CorvoError`. Its `reason` is `LEASE_LOST` if the job was cancelled or its lease expired,
    * `TIMEOUT` after the job's `timeLimitMs` or the handler's `handlerTimeoutMs`, or `SHUTDOWN` after the worker's
    * `shutdownTimeoutMs`. After `SHUTDOWN`, you have 2 seconds to save a checkpoint before the job is released to another
-   * worker.
+   * worker. The reason is `SUSPENDED` when the job leaves the worker to wait for a step.
    */
   readonly signal: AbortSignal;
   /**
@@ -55,7 +62,7 @@ export interface JobContext<Payload = unknown> {
    * Atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job, so that the
    * handler's return value is ignored, unless you set `keep: true`. Rejects if this worker no longer has the job.
    */
-  step<Payloads extends readonly unknown[]>(step: StepOptions<Payloads>): Promise<Stepped>;
+  commit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed>;
 }
 
 /**
@@ -65,7 +72,7 @@ export interface JobContext<Payload = unknown> {
 export class Delivery implements JobContext {
   state: "ready" | "running" | "finished" | "lost" = "ready";
   leaseExpiresAt: Date | undefined;
-  /** True if a step has already acknowledged the job. */
+  /** True if a commit has already acknowledged the job. */
   acknowledged = false;
   /** Whether its handler occupies one of the worker's slots. */
   hasSlot = false;
@@ -73,15 +80,26 @@ export class Delivery implements JobContext {
   timer: NodeJS.Timeout | undefined;
   /** What the server is to tell the job's limits when this attempt finishes. */
   limitReports: LimitReport[] | undefined;
+  handling: Handling | undefined;
+  /** Which part of the attempt is running. Only the handler can use steps. */
+  phase: "middleware" | "handler" | "over" = "middleware";
+  /** Undefined unless the job uses steps. */
+  execution: Execution | undefined;
+  /** Undefined unless the job writes output. */
+  output: Output | undefined;
+  /** The checkpoints, progress, usage and commits that are in flight. The job is not suspended before they finish. */
+  reports: Set<Promise<unknown>> | undefined;
+  /** Resolves the promise that `run` has returned. */
+  private resolveRun: ((result: unknown) => void) | undefined;
   private abort: AbortController | undefined;
   /** Why its signal has fired. */
   private stoppedBy: CorvoError | undefined;
   /** Why nothing more can be reported about it. */
-  private lostBy: CorvoError | undefined;
+  lostBy: CorvoError | undefined;
 
   constructor(
     readonly job: FetchedJob,
-    private readonly client: CorvoClient,
+    readonly backend: StepBackend,
     private readonly onLost: (delivery: Delivery) => void,
     readonly fetchedAtMs = 0,
   ) {}
@@ -91,9 +109,106 @@ export class Delivery implements JobContext {
   }
 
   /** Applies the server's response to a heartbeat for this job. */
-  renewed(said: { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined } | undefined): void {
+  renewed(said: { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined; stepsCursor?: string } | undefined): void {
     if (said?.leaseExpiresAt) this.leaseExpiresAt = said.leaseExpiresAt;
     if (said?.status === "cancel") this.lose();
+    else if (said?.stepsCursor) this.execution?.onCursor(said.stepsCursor);
+  }
+
+  /** Calls the handler. Settles when it and its running steps have finished, or when it is abandoned. */
+  run(handler: Handler<unknown, unknown>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.phase = "handler";
+      this.resolveRun = resolve;
+      const onError = (thrown: unknown) => this.afterHandler(reject, thrown);
+      try {
+        Promise.resolve(handler(this.job.payload, this)).then((result) => this.afterHandler(resolve, result), onError);
+      } catch (thrown) {
+        onError(thrown);
+      }
+    });
+  }
+
+  private afterHandler(settle: (value: unknown) => void, value: unknown): void {
+    if (this.execution) this.execution.drain(() => this.leaveHandler(settle, value));
+    else this.leaveHandler(settle, value);
+  }
+
+  private leaveHandler(settle: ((value: unknown) => void) | undefined, value: unknown): void {
+    this.phase = "middleware";
+    settle?.(value);
+  }
+
+  /** Returns from `run` although the handler has not returned. */
+  abandon(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
+    if (verdict.call === "suspend") this.interrupt(suspended);
+    const failure = stepError ?? (verdict.call === "fail" ? verdict : undefined);
+    this.leaveHandler(this.resolveRun, failure && Promise.reject(failure.thrown));
+  }
+
+  /** Marks the attempt as over, and caches the job's records if it will probably run again. */
+  conclude(verdict: Verdict): Verdict {
+    this.phase = "over";
+    if (this.execution && verdict.call !== "ack" && !this.lostBy)
+      this.backend.cache.put(this.job.id, this.execution.journal.records);
+    return verdict;
+  }
+
+  openExecution(): Execution {
+    return (this.execution ??= new Execution(this));
+  }
+
+  openOutput(): Output {
+    return (this.output ??= new Output(this));
+  }
+
+  // These are getters, so that handlers can destructure them and jobs without steps or output do not pay for them.
+  get step(): StepCalls["step"] {
+    return this.stepCall(calls.step);
+  }
+  get sleep(): StepCalls["sleep"] {
+    return this.stepCall(calls.sleep);
+  }
+  get sleepUntil(): StepCalls["sleepUntil"] {
+    return this.stepCall(calls.sleepUntil);
+  }
+  get waitFor(): StepCalls["waitFor"] {
+    return this.stepCall(calls.waitFor);
+  }
+  get approval(): StepCalls["approval"] {
+    return this.stepCall(calls.approval);
+  }
+  get start(): StepCalls["start"] {
+    return this.stepCall(calls.start);
+  }
+  get call(): StepCalls["call"] {
+    return this.stepCall(calls.callOne);
+  }
+  get callAll(): StepCalls["callAll"] {
+    return this.stepCall(calls.callAll);
+  }
+  get first(): StepCalls["first"] {
+    return this.stepCall(calls.first);
+  }
+  get patched(): StepCalls["patched"] {
+    return this.stepCall(calls.patched);
+  }
+  get write(): OutputCalls["write"] {
+    return new OutputWriter(this).write;
+  }
+  get data(): OutputCalls["data"] {
+    return new OutputWriter(this).data;
+  }
+  get log(): OutputCalls["log"] {
+    return new OutputWriter(this).log;
+  }
+
+  /** Results come from JSON, so their type is whatever `StepCalls` promises. */
+  private stepCall<Args extends unknown[]>(body: (call: calls.Call, ...args: Args) => Promise<unknown>) {
+    return (name: string, ...args: Args) => {
+      const execution = this.openExecution();
+      return execution.call(name, (until) => body({ execution, name, until }, ...args)) as Promise<never>;
+    };
   }
 
   /** Created on first use, because most handlers of short jobs never read it. */
@@ -138,6 +253,7 @@ export class Delivery implements JobContext {
   end(by: CorvoError): void {
     this.state = "finished";
     this.lostBy = by;
+    this.execution?.onLeaseLost(by);
     this.interrupt(by);
   }
 
@@ -146,38 +262,64 @@ export class Delivery implements JobContext {
     if (this.acknowledged || this.state === "finished" || this.state === "lost") return;
     this.state = "lost";
     this.lostBy = lostLeaseError(this.job, performance.now() - this.fetchedAtMs);
+    this.execution?.onLeaseLost(this.lostBy);
     this.interrupt(this.lostBy);
     this.onLost(this);
   }
 
-  // These are arrow functions, because handlers destructure their context: `async (payload, { checkpoint }) => …`.
-  readonly checkpoint = (checkpoint: unknown): Promise<void> =>
-    optional(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.stepTo(checkpoint));
-  readonly progress = (progress: Record<string, unknown>): Promise<void> => optional(this.update({ progress }));
+  get checkpoint(): JobContext["checkpoint"] {
+    return (checkpoint) =>
+      this.track(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.commitCheckpoint(checkpoint));
+  }
 
-  readonly step = async <Payloads extends readonly unknown[]>(step: StepOptions<Payloads>): Promise<Stepped> => {
+  /** A replay reports nothing, because the job's progress would go backwards. */
+  get progress(): JobContext["progress"] {
+    return (progress) =>
+      this.execution?.isReplaying && currentStep(this) === ""
+        ? Promise.resolve()
+        : this.track(this.update({ progress }));
+  }
+
+  get commit(): JobContext["commit"] {
+    return async (commit) => this.track(this.sendCommit(commit));
+  }
+
+  get usage(): JobContext["usage"] {
+    return async (usage) => this.track(this.sendUsage(usage));
+  }
+
+  /** Adds a request to `reports`. This also prevents an unhandled rejection if the handler does not await it. */
+  private track<T>(report: Promise<T>): Promise<T> {
+    const remove = () => this.reports?.delete(report);
+    (this.reports ??= new Set()).add(report);
+    report.then(remove, remove);
+    return report;
+  }
+
+  private async sendCommit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed> {
+    if (this.output) await this.output.flush();
     if (this.lostBy) throw this.lostBy;
-    const limits = step?.keep ? undefined : this.limitReports;
-    const stepped = await this.client.step(this.job.id, { ...step, limits, fence: this.job.fence });
-    if (stepped.state !== "active") this.acknowledged = true;
-    return stepped;
-  };
+    const limits = commit?.keep ? undefined : this.limitReports;
+    const committed = await this.backend.client.commit(this.job.id, { ...commit, limits, fence: this.job.fence });
+    if (committed.state !== "active") this.acknowledged = true;
+    return committed;
+  }
 
-  readonly usage = async (usage: Usage): Promise<boolean> => {
+  private async sendUsage(usage: Usage): Promise<boolean> {
     if (this.lostBy) throw this.lostBy;
     const { id, fence, leaseSeconds } = this.job;
-    const { over, status } = await this.client.reportUsage(id, usage, { fence, leaseSeconds });
+    const { over, status } = await this.backend.client.reportUsage(id, usage, { fence, leaseSeconds });
     if (status === "cancel") this.lose();
     if (this.lostBy) throw this.lostBy;
     return over;
-  };
+  }
 
-  /** Saves a checkpoint with a step, because a heartbeat accepts only JSON objects. */
-  private async stepTo(checkpoint: unknown): Promise<void> {
+  /** Saves a checkpoint with a commit, because a heartbeat accepts only JSON objects. */
+  private async commitCheckpoint(checkpoint: unknown): Promise<void> {
     try {
-      await this.step({ checkpoint: checkpoint ?? null, keep: true }); // a step takes `undefined` for "unchanged"
+      await this.sendCommit({ checkpoint: checkpoint ?? null, keep: true }); // a commit takes `undefined` for "unchanged"
     } catch (thrown) {
-      if (thrown instanceof CorvoError && notOursReasons.has(thrown.reason)) this.lose();
+      if (isLeaseLost(thrown)) this.lose();
       throw this.lostBy ?? thrown;
     }
   }
@@ -188,7 +330,7 @@ export class Delivery implements JobContext {
   }): Promise<void> {
     if (this.lostBy) throw this.lostBy;
     const { id, fence, leaseSeconds } = this.job;
-    const { jobs } = await this.client.beat(new Map([[id, { fence, leaseSeconds, ...update }]]), {});
+    const { jobs } = await this.backend.client.beat(new Map([[id, { fence, leaseSeconds, ...update }]]), {});
     this.renewed(jobs.get(id));
     if (this.lostBy) throw this.lostBy;
   }
@@ -204,15 +346,12 @@ function lostLeaseError({ timeLimitMs }: FetchedJob, heldMs: number): CorvoError
   return new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
 }
 
-/** Prevents an unhandled rejection if the handler does not await the report. */
-function optional(report: Promise<void>): Promise<void> {
-  report.catch(() => {});
-  return report;
-}
-
 function isPlainObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !("toJSON" in value);
 }
 
-const notOursReasons: ReadonlySet<string> = new Set(["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"]);
+const suspended = new CorvoError("The job has left this worker to wait for a step.", {
+  code: "aborted",
+  reason: "SUSPENDED",
+});
 const leaseLost = "This worker no longer holds the job's lease: the job was cancelled, or the lease expired.";

@@ -10,7 +10,7 @@ export interface ErrorFacts {
   /**
    * A stable identifier that your code can test, such as `NOT_FOUND` or `STALE_FENCE`. Most reasons come from the
    * server. The SDK adds `UNAVAILABLE` (no response), `TIMEOUT`, `CANCELLED` (your signal was aborted or the client was
-   * closed), `LEASE_LOST`, `SHUTDOWN` and `JOB_FAILED`.
+   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED` and `JOB_FAILED`.
    */
   reason: string;
   /** The invalid field as the request names it, such as `jobs[3].queue`. */
@@ -107,6 +107,12 @@ export function afterUnknown(error: CorvoError): CorvoError {
  */
 export function isAboutContent({ code, reason, outcomeUnknown }: CorvoError): boolean {
   return reason === "TOO_LARGE" || (code === "invalid_argument" && !outcomeUnknown);
+}
+
+/** Whether the server has rejected a worker's report because the worker no longer has the job. */
+export function isLeaseLost(thrown: unknown): boolean {
+  if (!(thrown instanceof CorvoError) || thrown.field?.includes("steps")) return false;
+  return ["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"].includes(thrown.reason);
 }
 
 export function cancelled(cause: unknown): CorvoError {

@@ -18,6 +18,10 @@ export class FetchedJob<Payload = unknown> {
   readonly attempt: number;
   /** How many attempts the job has in total. */
   readonly maxAttempts: number;
+  /** How many more attempts the job had when it was fetched. The count starts again whenever a step finishes. */
+  readonly attemptsLeft: number;
+  /** @internal Identifies the state of the job's steps. It is empty if the job has none. */
+  readonly stepsCursor: string;
   readonly leaseSeconds: number;
   /** The fencing token, which increases with every delivery. Pass it to `ack`, `fail` and `heartbeat`. */
   readonly fence: number;
@@ -47,6 +51,8 @@ export class FetchedJob<Payload = unknown> {
     this.queue = job.queue;
     this.attempt = job.attempt;
     this.maxAttempts = job.maxRetries;
+    this.attemptsLeft = Math.max(0, job.maxRetries - job.attempt + job.attemptsBefore);
+    this.stepsCursor = job.stepsCursor;
     this.leaseSeconds = job.leaseDuration;
     this.fence = Number(job.fence);
     this.payloadJson = job.payloadJson;
@@ -110,14 +116,15 @@ export interface HeartbeatAnswer {
    * The status of each job, by ID. `cancel` means that the worker no longer has the job. `leaseExpiresAt` is by the
    * server's clock.
    */
-  jobs: Map<string, { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined }>;
+  jobs: Map<string, { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined; stepsCursor?: string }>;
   order: WorkerOrder;
 }
 
 export function heartbeatAnswer({ jobs, order }: WireHeartbeat): HeartbeatAnswer {
   const said = Object.entries(jobs).map(([id, job]) => {
     const status: "ok" | "cancel" = job.status === "ok" ? "ok" : "cancel";
-    return [id, { status, leaseExpiresAt: job.leaseExpiresAt && timestampDate(job.leaseExpiresAt) }] as const;
+    const leaseExpiresAt = job.leaseExpiresAt && timestampDate(job.leaseExpiresAt);
+    return [id, { status, leaseExpiresAt, stepsCursor: job.stepsCursor || undefined }] as const;
   });
   return { jobs: new Map(said), order: order as WorkerOrder };
 }

@@ -123,7 +123,7 @@ const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, 
   onFailure: (client, options) => client.enqueue("q", 1, { chain: chainOf({ job: "q" }, { job: "q", options }) }),
   "a batch's callback": (client, options) => client.enqueueBatch([{ job: "q", payload: 1 }], { job: "q", options }),
   "batches.create": (client, options) => client.batches.create({ job: "q", options }),
-  step: (client, options) => client.step("j", { jobs: [{ job: "q", payload: 1, options }] }),
+  step: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
   "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
   "a declared schedule": (client, options) =>
     new Worker(client, { scheduleSet: "app", signals: false })
@@ -177,7 +177,7 @@ test.each<[string, (context: JobContext) => unknown]>([
   ["ack", () => 1],
   ["fail", () => Promise.reject(new Error("no"))],
   ["release", () => outcome.snooze({ delayMs: 1 })],
-  ["step", ({ step }) => step({ keep: true }).then(() => step({}))],
+  ["step", ({ commit }) => commit({ keep: true }).then(() => commit({}))],
 ])("a charge is sent once, with the %s that finishes the attempt", async (call, finish) => {
   const sent: unknown[] = [];
   const reported = gate();

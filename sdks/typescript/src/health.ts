@@ -11,6 +11,7 @@ const names = [
   "acked",
   "failed",
   "released",
+  "suspended",
   "cancelled",
   "lease_lost",
   "ack_refused",

@@ -3,4 +3,6 @@ export * from "./common-exports.js";
 export { type ConnectOptions, connect } from "./node.js";
 export { agent, type CompleteOptions, type Ending, Outcome, outcome } from "./outcome.js";
 export type { TlsOptions } from "./sockets.js";
+export * from "./steps/api.js";
+export { captureConsole, jobLogStream } from "./steps/loggers.js";
 export * from "./worker.js";

@@ -17,7 +17,7 @@ export interface LimitReport {
   pauseMs?: number;
 }
 
-/** The option of `ack`, `fail`, `release` and `step` that reports to the job's limits. */
+/** The option of `ack`, `fail`, `release` and `commit` that reports to the job's limits. */
 export interface LimitReportOptions {
   /** At most one report for each of the job's limits. The reports take effect only if the call succeeds. */
   limits?: readonly LimitReport[];

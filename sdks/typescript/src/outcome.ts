@@ -86,7 +86,10 @@ export const outcome = {
 
 /** The outcomes that finish one iteration of an agent job. Return or throw them from a handler. */
 export const agent = {
-  /** Puts the job at the back of its queue for another iteration, unless a limit or an approval policy holds it. */
+  /**
+   * Puts the job at the back of its queue for another iteration, unless a limit or an approval policy holds it. This
+   * works for any job. The next iteration starts without steps and keeps the unread signals, so use it for endless loops.
+   */
   continue: (options: IterationOptions & { result?: unknown } = {}): Outcome =>
     new Outcome({ kind: "continue", ...options }),
   /** Holds the job until a person approves, rejects or revises it. That person sees `reason`. */
@@ -103,7 +106,8 @@ export const agent = {
 export type Verdict =
   | { readonly call: "ack"; readonly by?: Ending; readonly fields: AckFields }
   | { readonly call: "fail"; readonly by?: Ending; readonly thrown: unknown; readonly how: FailOptions }
-  | { readonly call: "release"; readonly by?: Ending; readonly how: ReleaseOptions };
+  | { readonly call: "release"; readonly by?: Ending; readonly how: ReleaseOptions }
+  | { readonly call: "suspend"; readonly by?: undefined; readonly steps: string[]; readonly count: number };
 interface FailOptions {
   retryAfterMs?: number;
   final?: boolean;

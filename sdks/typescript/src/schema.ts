@@ -28,8 +28,12 @@ export type SchemaOutput<Schema extends StandardSchema> = NonNullable<Schema["~s
 /**
  * Returns the parsed value. Rejects with the reason `INVALID_VALUE`, and with the path of the first problem as `field`.
  */
-export async function validated<Output>(schema: StandardSchema<unknown, Output>, value: unknown): Promise<Output> {
-  return acceptedValue(await schema["~standard"].validate(value));
+export async function validated<Output>(
+  schema: StandardSchema<unknown, Output>,
+  value: unknown,
+  what?: string,
+): Promise<Output> {
+  return acceptedValue(await schema["~standard"].validate(value), what);
 }
 
 /** Returns a schema for a list of items. It is asynchronous only if the item's schema is. */
@@ -39,7 +43,7 @@ export function listSchema(item: StandardSchema): StandardSchema<unknown, unknow
       (result, i) => result.issues?.map(({ message, path = [] }) => ({ message, path: [i, ...path] })) ?? [],
     );
     if (results.some((result) => result.issues !== undefined)) return { issues };
-    return { value: results.map(acceptedValue) };
+    return { value: results.map((result) => acceptedValue(result)) };
   };
   const validate = (list: unknown) => {
     if (!Array.isArray(list)) return { issues: [{ message: "the job collects items, so it needs an array" }] };
@@ -51,11 +55,11 @@ export function listSchema(item: StandardSchema): StandardSchema<unknown, unknow
 }
 
 /** Returns the value of a schema's result, or throws the error that `validated` describes. */
-export function acceptedValue<Output>(result: SchemaResult<Output>): Output {
+export function acceptedValue<Output>(result: SchemaResult<Output>, what = "payload"): Output {
   if (result.issues === undefined) return result.value;
   const issue = result.issues.at(0);
   const keys = (issue?.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
-  const field = ["payload", ...keys].join(".");
+  const field = [what, ...keys].join(".");
   const message = `${field}: ${issue?.message ?? "the value does not match the job's schema"}`;
   throw new CorvoError(message, { code: "invalid_argument", reason: "INVALID_VALUE", field });
 }

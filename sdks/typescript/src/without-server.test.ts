@@ -6,11 +6,11 @@ const book = defineJob<{ pages: number }, { pages: number }>("book", { agent: {}
 
 test("work: the result, what was reported, and what was added", async () => {
   const worker = new Worker(connect()).use((_, next) => next());
-  worker.handle(book, async ({ pages }, { job, checkpoint, progress, usage, step }) => {
+  worker.handle(book, async ({ pages }, { job, checkpoint, progress, usage, commit }) => {
     await checkpoint({ page: job.attempt });
     await progress({ percent: 50 });
     await usage({ costUsd: 0.5, model: "m" });
-    await step({ keep: true, jobs: [{ job: "page", payload: { n: 1 } }] });
+    await commit({ keep: true, jobs: [{ job: "page", payload: { n: 1 } }] });
     return agent.done({ pages }, { checkpoint: { page: pages } });
   });
   expect(await work(worker, book, { pages: 7 }, { attempt: 2 })).toMatchObject({
@@ -45,8 +45,8 @@ test.each([
   ["done", "complete", "completed"],
 ] as const)("work: a step with %s decides, whatever the handler does then", async (agentStatus, outcome, state) => {
   let stepped: unknown;
-  const worker = new Worker(connect()).handle(book, async (_, { step }) => {
-    stepped = await step({ agentStatus, checkpoint: { page: 1 } });
+  const worker = new Worker(connect()).handle(book, async (_, { commit }) => {
+    stepped = await commit({ agentStatus, checkpoint: { page: 1 } });
     throw new Error("too late");
   });
   const worked = await work(worker, book, { pages: 7 });

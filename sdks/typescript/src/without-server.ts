@@ -1,23 +1,29 @@
 // Helpers for testing producers and handlers without a server, exported as `@corvo/sdk/testing`.
 import { create } from "@bufbuild/protobuf";
 import { createRouterTransport } from "@connectrpc/connect";
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   type AgentConfig,
   type EnqueueRequest,
   FetchBatchJobSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Usage, usageOf } from "./agent.js";
 import { attempt } from "./attempt.js";
 import { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
+import { describe } from "./failure.js";
 import { FetchedJob } from "./fetched-job.js";
 import type { AnyJob, CollectingJobDefinition, JobDefinition } from "./job.js";
 import type { EnqueueOptions } from "./job-options.js";
 import { collectsItems, decodeOptions, enqueueRequest } from "./job-options.js";
+import { decodeOutputEntry, type JobSteps, type OutputEntry } from "./job-records.js";
 import { exactJson, jsonText } from "./json.js";
 import type { LimitReport } from "./limit-reports.js";
 import type { Verdict } from "./outcome.js";
-import type { Usage } from "./step.js";
+import { StepBackend } from "./steps/backend.js";
+import { InMemorySteps, type StepInputs } from "./steps/in-memory.js";
 import type { Artifact } from "./types.gen.js";
 import type { Worker } from "./worker.js";
 
@@ -30,11 +36,18 @@ export interface Added {
   options: EnqueueOptions;
 }
 
+/** A signal that the code under test has sent. */
+export interface SentSignal {
+  job: string | { queue: string; uniqueKey: string };
+  name: string;
+  value: unknown;
+}
+
 /** The result of `work`: how the attempt finished, and what the handler reported along the way. */
-export interface Worked<Result = unknown> {
+export interface Worked<Result = unknown> extends JobSteps {
   /**
-   * `complete` if the handler returned, `fail` if it threw, or else the outcome that the handler, a step or `onError`
-   * chose.
+   * `complete` if the handler returned, `fail` if it threw, or else the outcome that the handler, a commit or `onError`
+   * chose. It is `suspend` if the job waits without a timeout for something that the test did not provide.
    */
   outcome:
     | "complete"
@@ -46,7 +59,8 @@ export interface Worked<Result = unknown> {
     | "release"
     | "rateLimited"
     | "continue"
-    | "hold";
+    | "hold"
+    | "suspend";
   /** The handler's result after a round trip through JSON. */
   result: Result | undefined;
   /** The error that failed the attempt, or undefined. */
@@ -60,11 +74,16 @@ export interface Worked<Result = unknown> {
   usage: Usage[];
   /** The costs from `charge` and the pause from `outcome.rateLimited`, with one entry for each limit. */
   limits: LimitReport[];
-  /** The jobs that the handler enqueued with `step`. */
+  /** The jobs that the handler enqueued with `commit`, `start`, `call` and `callAll`. */
   added: Added[];
+  /** The text, data and log lines that the handler wrote. */
+  output: OutputEntry[];
 }
 
-type WorkOptions = EnqueueOptions & { attempt?: number };
+type WorkOptions = EnqueueOptions & StepInputs & { attempt?: number };
+
+/** Sleeps take no time in a test, so an endless loop has to be stopped. */
+const suspensionsMax = 1_000;
 
 const stateAfter = { complete: "completed", continue: "pending", hold: "held" } as const;
 
@@ -74,11 +93,30 @@ class Recording {
   readonly checkpoints: unknown[] = [];
   readonly progress: unknown[] = [];
   readonly usage: Usage[] = [];
-  /** Set by a step that finished the attempt. */
-  stepped: { outcome: keyof typeof stateAfter; resultJson: string } | undefined;
+  readonly output: OutputEntry[] = [];
+  readonly signals: SentSignal[] = [];
+  /** The steps of the job that `work` runs. */
+  steps: InMemorySteps | undefined;
+  /** Set by a commit that finished the attempt. */
+  committed: { outcome: keyof typeof stateAfter; resultJson: string } | undefined;
 
-  /** Accepts enqueues, heartbeats and steps. Other calls are rejected as `unimplemented`. */
+  /** Accepts enqueues, signals and the reports of a handler. Other calls are rejected as `unimplemented`. */
   readonly transport = createRouterTransport(({ service }) => {
+    service(StepService, {
+      writeSteps: ({ updates }) => ({ results: updates.map((update) => this.steps?.update(update) ?? {}) }),
+      listSteps: ({ cursor }) => this.steps?.list(cursor) ?? Promise.reject(new Error("Listing steps needs a server.")),
+      signalJob: ({ jobId, queue, uniqueKey, name, valueJson }) => {
+        this.signals.push({ job: jobId || { queue, uniqueKey }, name, value: JSON.parse(valueJson) });
+        return { jobId };
+      },
+    });
+    service(OutputService, {
+      appendOutput: ({ chunks }) => {
+        for (const entry of chunks.flatMap(({ entries }) => entries))
+          this.output.push({ ...decodeOutputEntry(entry), seq: this.output.length + 1 });
+        return { results: chunks.map(() => ({})) };
+      },
+    });
     service(WorkerService, {
       getServerInfo: () => ({ features: ["flow", "time_limit"] }),
       enqueue: (request) => ({ jobId: this.add(request), status: "pending" }),
@@ -96,19 +134,21 @@ class Recording {
       step: ({ jobs, keep, resultJson, checkpointJson, usage, agentStatus }) => {
         this.note(checkpointJson, usage);
         const outcome = agentStatus === "continue" || agentStatus === "hold" ? agentStatus : "complete";
-        if (!keep) this.stepped = { outcome, resultJson };
+        if (!keep) this.committed = { outcome, resultJson };
         return { state: keep ? "active" : stateAfter[outcome], jobIds: jobs.map((job) => this.add(job)) };
       },
     });
   });
 
-  private add(request: EnqueueRequest): string {
+  constructor(private readonly idPrefix = "job") {}
+
+  add(request: EnqueueRequest): string {
     const job = {
       queue: request.queue,
       payload: JSON.parse(request.payloadJson || "{}"),
       options: decodeOptions(request),
     };
-    return `job_${this.added.push(job)}`;
+    return `${this.idPrefix}_${this.added.push(job)}`;
   }
 
   note(checkpointJson: string, usage: Parameters<typeof usageOf>[0] | undefined): void {
@@ -117,29 +157,17 @@ class Recording {
   }
 }
 
-/** Converts a usage report, and leaves out the fields that are zero or empty. */
-function usageOf(message: { [Name in keyof Usage]?: Usage[Name] | bigint }): Usage {
-  const names = [
-    "inputTokens",
-    "outputTokens",
-    "cacheCreationTokens",
-    "cacheReadTokens",
-    "model",
-    "provider",
-    "costUsd",
-  ];
-  const given = names.map((name) => [name, message[name as keyof Usage]] as const).filter(([, value]) => value);
-  return Object.fromEntries(given.map(([name, value]) => [name, typeof value === "bigint" ? Number(value) : value]));
-}
-
 /**
- * Returns a client for testing code that enqueues jobs. It needs no server, and records each job in `added`. It merges no
- * jobs and enforces no limits. Calls that need a real server reject.
+ * Returns a client for testing code that enqueues jobs. It needs no server, and records each job in `added` and each
+ * signal in `signals`. It merges no jobs and enforces no limits. Calls that need a real server reject.
  */
-export function recorder(): CorvoClient & { readonly added: readonly Added[] } {
-  const { transport, added } = new Recording();
+export function recorder(): CorvoClient & {
+  readonly added: readonly Added[];
+  readonly signals: readonly SentSignal[];
+} {
+  const { transport, added, signals } = new Recording();
   // Errors of this transport look like a broken connection, so retries are turned off.
-  return Object.assign(new CorvoClient({ transport, tries: 1 }), { added });
+  return Object.assign(new CorvoClient({ transport, tries: 1 }), { added, signals });
 }
 
 /** Runs a job that collects items through a worker's handler. Pass the list of items that the handler is to receive. */
@@ -154,7 +182,10 @@ export function work<Item, Result>(
  * `onError` apply, and the payload and result go through JSON.
  *
  * It takes the options of `enqueue`, such as `checkpoint`, `tags` and `flow`. Set `attempt` to simulate a retry; the
- * default is 1. Time limits are not enforced.
+ * default is 1. Time limits and budgets are not enforced.
+ *
+ * A job with steps is suspended and replayed as on a server, but sleeps and timeouts take no time. Provide what it waits
+ * for in `signals`, `answers` and `children`. With `maxAttempts: 1`, an error in a step reaches the handler as `StepFailed`.
  */
 export function work<Payload, Result>(
   worker: Worker,
@@ -163,11 +194,15 @@ export function work<Payload, Result>(
   options?: WorkOptions,
 ): Promise<Worked<Result>>;
 export async function work(worker: Worker, job: AnyJob, payload: unknown, options: WorkOptions = {}): Promise<Worked> {
-  const { attempt: number = 1, ...others } = options;
+  const { attempt: number = 1, signals, answers, children, ...others } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
+  return runJob(worker, request, "job_0", number, { signals, answers, children });
+}
+
+function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
   const { queue, payloadJson, checkpointJson, tagsJson, maxRetries = 3, agent, flow, timeLimitMs } = request;
-  const leased = create(FetchBatchJobSchema, {
-    ...{ jobId: "job_0", queue, payloadJson, checkpointJson, tagsJson, attempt: number, leaseDuration: 60 },
+  return create(FetchBatchJobSchema, {
+    ...{ jobId, queue, payloadJson, checkpointJson, tagsJson, attempt: number, leaseDuration: 60 },
     ...{
       maxRetries: Math.max(maxRetries, number),
       fence: BigInt(number),
@@ -176,20 +211,72 @@ export async function work(worker: Worker, job: AnyJob, payload: unknown, option
       timeLimitMs,
     },
   });
-  const said = new Recording();
-  const client = new CorvoClient({ transport: said.transport });
-  const delivery = new Delivery(new FetchedJob(leased), client, () => {});
-  delivery.state = "running";
-  const verdict = await attempt(delivery, worker.handlings.get(queue), worker.middleware);
-  const { checkpoints, progress, usage, added, stepped } = said;
-  if (!stepped) delivery.notePause(verdict.by);
-  const limits = delivery.limitReports ?? [];
+}
+
+/** Runs one attempt of a job, and resumes it after each suspension. */
+async function runJob(
+  worker: Worker,
+  request: EnqueueRequest,
+  id: string,
+  number: number,
+  inputs: StepInputs,
+): Promise<Worked> {
+  const leased = leasedJob(request, id, number);
+  const said = new Recording(id === "job_0" ? "job" : id);
+  const steps = new InMemorySteps(inputs, leased, {
+    add: (child) => said.add(child),
+    charge: (usage) => said.note("", usage),
+    run: (child, childId) => runChild(worker, child, childId),
+  });
+  said.steps = steps;
+  const backend = new StepBackend(new CorvoClient({ transport: said.transport }));
+  const limits: LimitReport[] = [];
+  for (let suspensions = 0; suspensions <= suspensionsMax; suspensions++) {
+    const delivery = new Delivery(new FetchedJob(leased), backend, () => {});
+    delivery.state = "running";
+    const verdict = await attempt(delivery, worker.handlings.get(leased.queue), worker.middleware);
+    delivery.state = "finished";
+    await delivery.output?.flush();
+    if (!said.committed) delivery.notePause(verdict.by);
+    limits.push(...(delivery.limitReports ?? []));
+    const resumes = verdict.call === "suspend" && (await steps.advance(verdict.steps, verdict.count));
+    if (!resumes) return summarize(verdict, said, { ...steps.summary, limits });
+    if (said.checkpoints.length > 0) leased.checkpointJson = JSON.stringify(said.checkpoints.at(-1));
+  }
+  throw new Error(
+    `The job was suspended ${suspensionsMax} times, last at step "${steps.summary.steps.at(-1)?.name}". Make sure that its loop stops in this test.`,
+  );
+}
+
+async function runChild(worker: Worker, request: EnqueueRequest, id: string): Promise<Partial<StepRecord> | undefined> {
+  if (!worker.handlings.has(request.queue)) return undefined;
+  const { outcome, result, error } = await runJob(worker, { ...request, maxRetries: 1 }, id, 1, {});
+  if (outcome === "complete") return { resultJson: jsonText(result, "result") };
+  if (outcome === "cancel") return { error: "The child job was cancelled.", errorReason: "CHILD_CANCELLED" };
+  return error === undefined ? undefined : { error: describe(error).error, errorReason: "CHILD_DEAD" };
+}
+
+function summarize(verdict: Verdict, said: Recording, more: JobSteps & Pick<Worked, "limits">): Worked {
+  const { checkpoints, progress, usage, added, output, committed } = said;
   const worked = (outcome: Worked["outcome"], resultJson: string, error?: unknown): Worked => {
     const result = resultJson === "" ? undefined : JSON.parse(resultJson);
-    return { outcome, result, error, delayMs: undefined, artifacts: [], checkpoints, progress, usage, limits, added };
+    return {
+      outcome,
+      result,
+      error,
+      delayMs: undefined,
+      artifacts: [],
+      checkpoints,
+      progress,
+      usage,
+      added,
+      output,
+      ...more,
+    };
   };
-  // After a step that ended the attempt, a worker ignores what the handler returns or throws.
-  if (stepped) return worked(stepped.outcome, stepped.resultJson);
+  // After a commit that ended the attempt, a worker ignores what the handler returns or throws.
+  if (committed) return worked(committed.outcome, committed.resultJson);
+  if (verdict.call === "suspend") return worked("suspend", "");
   const outcome = wordFor(verdict);
   if (verdict.call === "fail") return { ...worked(outcome, "", verdict.thrown), delayMs: verdict.how.retryAfterMs };
   if (verdict.call === "release") {

@@ -1,8 +1,9 @@
 // The client's calls for producers, and for applications that process jobs without a `Worker`.
 import { createContextValues } from "@connectrpc/connect";
 import type { EnqueueOutcome, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { usageReport } from "./agent.js";
+import { type Usage, usageReport } from "./agent.js";
 import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
+import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
 import { Connection } from "./connection.js";
 import { checkedDelayMs, checkedQueue } from "./conversions.js";
 import { CorvoError, toCorvoError } from "./errors.js";
@@ -15,12 +16,11 @@ import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size
 import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "./option-names.js";
 import { callbackOf, checked, checkedRequests, enqueuedAs, newRequestId, textLengthOf } from "./requests.js";
 import { mayNeedFeatures } from "./server-features.js";
-import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
 import { activeTraceparent, isTracing } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
 import type { Artifact } from "./types.gen.js";
 
-/** The options that `ack`, `fail`, `release` and `step` have in common. */
+/** The options that `ack`, `fail`, `release` and `commit` have in common. */
 type ReportOptions = LeaseOptions & LimitReportOptions;
 
 const enqueueCallNames = { ...enqueueOptionNames, ...changeOptionNames };
@@ -43,7 +43,7 @@ const resultNames = {
   usage: true,
 } as const;
 const ackNames: OptionNames<NonNullable<Parameters<WorkCalls["ack"]>[1]>> = { ...resultNames, artifacts: true };
-const stepNames: OptionNames<StepOptions & ReportOptions> = { ...resultNames, jobs: true, keep: true };
+const commitNames: OptionNames<CommitOptions & ReportOptions> = { ...resultNames, jobs: true, keep: true };
 const failNames: OptionNames<NonNullable<Parameters<WorkCalls["fail"]>[2]>> = {
   ...leaseNames,
   backtrace: true,
@@ -213,7 +213,7 @@ export class WorkCalls extends Connection {
   }
 
   /**
-   * Completes a job that you leased with `fetch`, and returns its new state. For an agent job, `agentStatus` can ask
+   * Completes a job that you leased with `fetch`, and returns its new state. `agentStatus` can ask
    * for another iteration (`continue`) or for approval (`hold`) instead.
    *
    * Rejects with the reason `STALE_FENCE` if another worker now has the job, and with `WRONG_STATE` if it is not
@@ -279,17 +279,17 @@ export class WorkCalls extends Connection {
 
   /**
    * Atomically saves a checkpoint, reports usage and enqueues child jobs for a job that you leased with `fetch`. It
-   * also completes the job, unless you set `keep`. In a handler, use the context's `step` instead.
+   * also completes the job, unless you set `keep`. In a handler, use the context's `commit` instead.
    */
-  async step<Payloads extends readonly unknown[]>(
+  async commit<Payloads extends readonly unknown[]>(
     id: string,
-    step: StepOptions<Payloads> & ReportOptions = {},
-  ): Promise<Stepped> {
-    checkOptions("step", step, stepNames);
-    const request = await stepRequest(id, step);
-    if ((await this.messagesOf(request.jobs, step)).length > 1) {
+    commit: CommitOptions<Payloads> & ReportOptions = {},
+  ): Promise<Committed> {
+    checkOptions("commit", commit, commitNames);
+    const request = await commitRequest(id, commit);
+    if ((await this.messagesOf(request.jobs, commit)).length > 1) {
       throw new CorvoError(
-        "One call of step() can enqueue at most 10,000 jobs or 15 MiB. Split the jobs over several calls.",
+        "One call of commit() can enqueue at most 10,000 jobs or 15 MiB. Split the jobs over several calls.",
         {
           code: "invalid_argument",
           reason: "TOO_LARGE",
@@ -297,8 +297,8 @@ export class WorkCalls extends Connection {
         },
       );
     }
-    const answer = await this.repeat(step, (o) => this.rpc.worker.step(request, o));
-    return { state: answer.state as Stepped["state"], jobIds: answer.jobIds };
+    const answer = await this.repeat(commit, (o) => this.rpc.worker.step(request, o));
+    return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
   }
 
   /** Returns a job that you leased with `fetch` to the front of its queue, without using up an attempt. */
@@ -361,7 +361,7 @@ export class WorkCalls extends Connection {
 
   /**
    * Reports a leased job's tokens and cost, and renews its lease. `over` is true if the job has exceeded a budget,
-   * which may hold or cancel it. If a response is lost, the retry can count the usage twice; `step` always counts it
+   * which may hold or cancel it. If a response is lost, the retry can count the usage twice; `commit` always counts it
    * once.
    */
   async reportUsage(
@@ -407,7 +407,7 @@ export interface Heartbeat {
   checkpoint?: Record<string, unknown>;
 }
 
-/** One job in a list for `enqueueMany`, `enqueueBatch` or `step`. */
+/** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
 export interface JobToAdd<Payload> {
   job: JobDefinition<Payload, unknown, unknown> | string;
   payload: NoInfer<Payload>;
@@ -422,7 +422,7 @@ export interface JobToAdd<Payload> {
 const heartbeatsPerCall = 1_000;
 
 /** Jobs without a trace context get that of the active span. */
-function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
+export function traced(jobs: EnqueueRequest[]): EnqueueRequest[] {
   const traceparent = activeTraceparent();
   if (traceparent !== "") for (const job of jobs) if (job.traceparent === "") job.traceparent = traceparent;
   return jobs;

@@ -142,8 +142,8 @@ test("a handler goes on after the step that has acknowledged its job", async () 
   };
   const { worker, events } = make(server, { leaseSeconds: 3 });
   let interrupted: boolean | undefined;
-  worker.handle("q", async (_, { step, signal }) => {
-    await step({});
+  worker.handle("q", async (_, { commit, signal }) => {
+    await commit({});
     await asked.promise;
     interrupted = signal.aborted;
   });

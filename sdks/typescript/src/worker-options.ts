@@ -129,6 +129,8 @@ export type WorkerEvent =
    * it, snoozed it or returned `outcome.rateLimited`.
    */
   | { type: "released"; job: FetchedJob }
+  /** The job has left the worker to wait for a step, such as a sleep, a signal or a child job. */
+  | { type: "suspended"; job: FetchedJob }
   /** The handler has cancelled the job with `outcome.cancel`. */
   | { type: "cancelled"; job: FetchedJob }
   /** The job could not be released or cancelled. If it is still leased, its lease will expire. */
@@ -146,7 +148,7 @@ export type WorkerEvent =
   /** A request to the server has failed, and will be retried after `retryInMs`. */
   | {
       type: "connection_lost";
-      during: "fetch" | "ack" | "heartbeat" | "schedules";
+      during: "fetch" | "ack" | "heartbeat" | "schedules" | "steps";
       error: CorvoError;
       retryInMs: number;
     };
@@ -209,7 +211,7 @@ function warningOf(event: WorkerEvent): string | undefined {
     case "lease_lost":
       if (event.timedOut)
         return `Job ${event.job.id} in queue "${event.job.queue}" reached its time limit of ${event.job.timeLimitMs} ms, so its attempt fails.`;
-      return `This worker lost the lease of job ${event.job.id}: the job was cancelled, or the lease expired.`;
+      return `This worker lost the lease of job ${event.job.id}: the job was cancelled, a budget stopped it, or the lease expired.`;
     case "ack_refused":
       return `The server rejected the result of job ${event.job.id}, because this worker no longer holds its lease (${event.outcome}).`;
     case "stuck":

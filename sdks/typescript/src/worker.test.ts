@@ -306,11 +306,11 @@ test("a handler that is told to stop can store where it is", async () => {
 
 test("a handler may take its context apart", async () => {
   const { worker, events } = make();
-  worker.handle("apart", async (_, { job, fence, signal, checkpoint, progress, usage, step }) => {
+  worker.handle("apart", async (_, { job, fence, signal, checkpoint, progress, usage, commit }) => {
     await checkpoint({ page: 1 });
     await progress({ percent: 50 });
     expect(await usage({ costUsd: 0.5 })).toBe(false);
-    await step({ result: { fence: String(fence), same: fence === job.fence, aborted: signal.aborted } });
+    await commit({ result: { fence: String(fence), same: fence === job.fence, aborted: signal.aborted } });
   });
   const id = await during(worker, async () => {
     const { id } = await client.enqueue("apart", 1, { maxAttempts: 1 });
@@ -327,8 +327,8 @@ test("a handler's steps: one that keeps the job, one that ends it; each whole", 
   const added: string[] = [];
   const other = make({});
   other.worker.handle("book2", async (_payload, context) => {
-    const kept = await context.step({ keep: true, checkpoint: { page: 1 }, jobs: [{ job: "page", payload: 1 }] });
-    const ended = await context.step({
+    const kept = await context.commit({ keep: true, checkpoint: { page: 1 }, jobs: [{ job: "page", payload: 1 }] });
+    const ended = await context.commit({
       result: { pages: 2 },
       usage: { costUsd: 0.25 },
       jobs: [{ job: "page", payload: 2 }],

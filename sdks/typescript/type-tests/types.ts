@@ -49,14 +49,14 @@ export async function producers(client: CorvoClient): Promise<void> {
   followUp(publish, {});
   // @ts-expect-error: a definition needs followUp, which checks the payload
   await client.enqueueBatch([], { job: resize, payload: {} });
-  await client.step(id, {
+  await client.commit(id, {
     jobs: [
       { job: resize, payload: { width: 1 } },
       { job: "anything", payload: 1 },
     ],
   });
   // @ts-expect-error: not its payload
-  await client.step(id, { jobs: [{ job: resize, payload: {} }] });
+  await client.commit(id, { jobs: [{ job: resize, payload: {} }] });
   await client.schedules.put("nightly", "@daily", invoice, { due: new Date() });
 }
 

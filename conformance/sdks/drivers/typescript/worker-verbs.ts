@@ -80,7 +80,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     step: ({ run, ...step }) =>
       run === undefined
         ? clientVerbs.step(step)
-        : runOf({ run }).context.step({ ...step, jobs: step.jobs?.map(newJob) }),
+        : runOf({ run }).context.commit({ ...step, jobs: step.jobs?.map(newJob) }),
     block(args) {
       runOf(args);
       setImmediate(() => {

@@ -1,0 +1,191 @@
+// The calls with which a handler uses durable steps and writes output, as applications see them.
+import type { Usage } from "../agent.js";
+import { CorvoError } from "../errors.js";
+import type { JobDefinition, JobId } from "../job.js";
+import type { EnqueueOptions } from "../job-options.js";
+import type { LogLevel } from "../job-records.js";
+import type { StandardSchema } from "../schema.js";
+
+/**
+ * The durable steps of a job. Each step has a name of up to 255 bytes that is unique within the job. After a wait or a
+ * failure, the handler runs again from the top, and every finished step returns its stored result.
+ *
+ * When a job has to wait, it is suspended and frees its worker. The call's promise then never settles, so your `catch`
+ * and `finally` blocks do not run. Misuse, such as a duplicate name or an invalid option, makes the job dead.
+ */
+export interface StepCalls {
+  /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
+  step<T>(name: string, run: (step: StepRun) => unknown, options: StepOptions & ParsedBy<T>): Promise<T>;
+  /**
+   * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
+   * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
+   *
+   * If the function throws, the attempt fails and is retried without your handler seeing the error. After the last
+   * attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
+   */
+  step<T>(name: string, run: (step: StepRun) => T, options?: StepOptions): Promise<AfterJson<Awaited<T>>>;
+  /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. */
+  sleep(name: string, ms: number): Promise<void>;
+  /** Waits until a time that is at most 366 days away. */
+  sleepUntil(name: string, time: Date): Promise<void>;
+  /**
+   * Waits for a signal from `client.signal` and returns its value, or undefined after the timeout. It also receives a
+   * signal that was sent before the job reached this step.
+   */
+  waitFor<T = unknown>(name: string, options?: WaitForOptions<T>): Promise<T | undefined>;
+  /** Asks a question (up to 4 KiB) and waits until a person approves or rejects it. The job continues in both cases. */
+  approval(name: string, question: string, options?: WaitOptions): Promise<Approval>;
+  /** Enqueues a child job without waiting for it to finish. */
+  start<Payload, Result = unknown>(
+    name: string,
+    job: JobDefinition<Payload, Result, unknown> | string,
+    payload: NoInfer<Payload>,
+    options?: ChildOptions,
+  ): Promise<Child<Result>>;
+  /** Enqueues a child job and returns its result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
+  call<Payload, Result = unknown>(
+    name: string,
+    job: JobDefinition<Payload, Result, unknown> | string,
+    payload: NoInfer<Payload>,
+    options?: ChildOptions,
+  ): Promise<Result>;
+  /**
+   * Enqueues a child job for each payload, as the steps `name/0`, `name/1` and so on. When all have finished, it returns
+   * their results in order, or rejects with `StepFailed` for the first child in the list that failed.
+   */
+  callAll<Payload, Result = unknown>(
+    name: string,
+    job: JobDefinition<Payload, Result, unknown> | string,
+    payloads: readonly NoInfer<Payload>[],
+    options?: ChildOptions,
+  ): Promise<Result[]>;
+  /**
+   * Waits for the first of several children and signals. Use it instead of `Promise.race`, which can choose another
+   * winner when the handler runs again. Rejects with `StepFailed` if the first child to finish has failed.
+   */
+  first<Result = unknown>(name: string, options: FirstOptions<Result>): Promise<Winner<Result>>;
+  /** Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise. */
+  patched(name: string): Promise<boolean>;
+}
+
+/** Writes to a job's output, which `client.output`, the dashboard and browsers can follow. Output never fails a job. */
+export interface OutputCalls {
+  /** Appends text, such as a model's tokens. */
+  write(text: string): void;
+  /** Appends a value of up to 64 KiB as JSON. A value that cannot be stored is replaced by a warning in the job's log. */
+  data(value: unknown): void;
+  /** Appends a log line at the level `info`. Use `log.debug`, `log.warn` or `log.error` for the other levels. */
+  readonly log: LogFunction & Readonly<Record<LogLevel, LogFunction>>;
+}
+
+type LogFunction = (message: string, fields?: Record<string, unknown>) => void;
+
+/** The argument of a step's function. */
+export interface StepRun extends OutputCalls {
+  /** `<job ID>/<iteration>/<step name>`, which is the same in every attempt. Use it as an idempotency key. */
+  readonly key: string;
+  /** Reports tokens and cost, even if the function then fails. Several calls add up, under the last model that you name. */
+  usage(usage: Usage): void;
+}
+
+/** The options of `job.step`. */
+export interface StepOptions {
+  /**
+   * Reserves this many US dollars in the job's budgets before the function runs, so that parallel jobs cannot overrun
+   * them. The cost that you report with `step.usage` then replaces the reservation. Default: 0.
+   */
+  reserveUsd?: number;
+}
+
+interface ParsedBy<T> {
+  /** Parses the stored value. If the value does not match, the attempt fails with `STEP_CHANGED`. */
+  schema: StandardSchema<unknown, T>;
+}
+
+/** The options of every step that waits for something other than the clock. */
+export interface WaitOptions {
+  /** How long to wait, in ms. The default and the maximum are 366 days. */
+  timeoutMs?: number;
+}
+
+/** The options of `job.waitFor`. */
+export interface WaitForOptions<T = unknown> extends WaitOptions, Partial<ParsedBy<T>> {
+  /** The name of the signal. Default: the name of the step. */
+  signal?: string;
+}
+
+/** The options of `job.first`. */
+export interface FirstOptions<Result = unknown> extends WaitOptions {
+  /** Up to 1,000 children from `job.start`. The children that lose keep running until this job finishes. */
+  children?: readonly Child<Result>[];
+  /** The names of up to 100 signals. */
+  signals?: readonly string[];
+}
+
+/** The result of `job.first`. `name` is the name of the child's step, or of the signal. */
+export type Winner<Result = unknown> =
+  | { kind: "child"; name: string; value: Result }
+  | { kind: "signal"; name: string; value: unknown }
+  | { kind: "timeout"; name?: undefined; value?: undefined };
+
+/** The result of `job.approval`. */
+export interface Approval {
+  /** False if the person rejected the question, or if nobody answered in time. */
+  approved: boolean;
+  timedOut: boolean;
+  /** The user or API key that answered, or an empty string. */
+  actor: string;
+  note: string;
+}
+
+/** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch or chain. */
+export interface ChildOptions
+  extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "chain" | "batchId" | "parentId"> {
+  /** Lets the child keep running when this job finishes. By default, an unfinished child is then cancelled. */
+  detached?: boolean;
+}
+
+/** A child job that `job.start` has enqueued. */
+export interface Child<Result = unknown> {
+  readonly id: JobId<Result>;
+  /** The name of the step that enqueued the child. */
+  readonly name: string;
+  /** Waits for the child's result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
+  result(): Promise<Result>;
+}
+
+type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [key: string]: Json };
+
+/** The type of a value after a round trip through JSON, in which a `Date` becomes a string. */
+export type AfterJson<T> = T extends Json
+  ? T
+  : T extends { toJSON(): infer Converted }
+    ? Converted
+    : T extends object
+      ? { [Key in keyof T]: AfterJson<T[Key]> }
+      : T;
+
+/**
+ * The error of a step that has failed for good. Catch it to compensate. If you do not catch it, the job is dead.
+ *
+ * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_CANCELLED`, `CHILD_DELETED`,
+ * `TOO_LARGE` or `BUDGET_EXCEEDED`. For a child, `job` is its ID.
+ */
+export class StepFailed extends CorvoError {
+  /** The name of the step. */
+  readonly step: string;
+  /** The message of the original error. The error object itself is not stored. */
+  readonly error: string;
+
+  /** @internal */
+  constructor(record: { name: string; error: string; errorReason: string; childJobId: string }) {
+    super(`Step "${record.name}" failed: ${record.error || "it was cancelled"}`, {
+      code: "aborted",
+      reason: record.errorReason || "STEP_FAILED",
+      job: record.childJobId || undefined,
+    });
+    this.name = "StepFailed";
+    this.step = record.name;
+    this.error = record.error;
+  }
+}

@@ -1,0 +1,108 @@
+// The requests for steps and output that all jobs of a worker share. They are retried through outages for as long as
+// the worker runs, because lease timers are paused while the server is down.
+import { setTimeout } from "node:timers";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type CallOptions, type Client, createClient } from "@connectrpc/connect";
+import { type OutputChunkSchema, OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import {
+  type ListStepsResponse,
+  StepService,
+  type StepUpdateResult,
+  type StepUpdateSchema,
+} from "@corvo/gen/corvo/v1/step_pb.js";
+import type { CorvoClient } from "../client.js";
+import { CorvoError, toCorvoError } from "../errors.js";
+import { jitteredMs, pause } from "../retry.js";
+import { Batcher } from "./batcher.js";
+import { RecordCache } from "./records.js";
+
+type Update = MessageInitShape<typeof StepUpdateSchema>;
+type Chunk = MessageInitShape<typeof OutputChunkSchema>;
+
+const requestTimeoutMs = 30_000;
+const outputIntervalMs = 100;
+
+/** True if the server has no room for a write. */
+export const isServerFull = ({ reason }: CorvoError): boolean => reason === "MEMORY_FULL" || reason === "DISK_FULL";
+
+/** True if the same request may succeed soon. A full queue does not count, because it may need this job's slot to drain. */
+function isTransient(error: CorvoError): boolean {
+  if (isServerFull(error) || error.reason === "QUEUE_FULL") return false;
+  return error.retryable || error.outcomeUnknown || error.reason === "BEHIND" || error.code === "unauthenticated";
+}
+
+export class StepBackend {
+  readonly cache = new RecordCache();
+  private readonly steps: Client<typeof StepService>;
+  private readonly output: Client<typeof OutputService>;
+  private readonly updates = new Batcher((updates: Update[]) =>
+    this.request(async (options) => resultsFor(updates, await this.steps.writeSteps({ updates }, options))),
+  );
+  private readonly chunks = new Batcher((chunks: Chunk[]) =>
+    this.request(async (options) => resultsFor(chunks, await this.output.appendOutput({ chunks }, options))),
+  );
+  private readonly unflushed = new Set<{ flush(): unknown }>();
+
+  constructor(
+    readonly client: CorvoClient,
+    /** Aborted when the worker has stopped. */
+    private readonly stopped?: AbortSignal,
+    private readonly onRetry?: (error: CorvoError, retryInMs: number) => void,
+  ) {
+    this.steps = createClient(StepService, client.routes.transport);
+    this.output = createClient(OutputService, client.routes.transport);
+  }
+
+  list(jobId: string, cursor: string): Promise<ListStepsResponse> {
+    return this.request((options) => this.steps.listSteps({ jobId, cursor }, options));
+  }
+
+  /** Sends a job's update. While the server is full, it keeps trying for as long as `isWanted` returns true. */
+  write(update: Update, bytes: number, isWanted = () => true): Promise<StepUpdateResult> {
+    const mayRetry = (error: CorvoError) => isWanted() && (isTransient(error) || isServerFull(error));
+    return this.retry(() => this.updates.submit(update, bytes), mayRetry);
+  }
+
+  append(chunk: Chunk, bytes: number): Promise<unknown> {
+    return this.retry(() => this.chunks.submit(chunk, bytes), isTransient);
+  }
+
+  /** Flushes a job's output within 100 ms. One timer serves all jobs, so that they share a request. */
+  flushSoon(output: { flush(): unknown }): void {
+    if (this.unflushed.size === 0)
+      setTimeout(() => {
+        for (const one of this.unflushed) one.flush();
+        this.unflushed.clear();
+      }, outputIntervalMs).unref();
+    this.unflushed.add(output);
+  }
+
+  private request<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {
+    return this.retry(() => call({ signal: this.stopped, timeoutMs: requestTimeoutMs }), isTransient);
+  }
+
+  private async retry<T>(call: () => Promise<T>, mayRetry: (error: CorvoError) => boolean): Promise<T> {
+    for (let failures = 0; ; failures++) {
+      try {
+        return await call();
+      } catch (thrown) {
+        const error = toCorvoError(thrown, this.stopped);
+        // Connect reports a value that it cannot encode like a broken connection, which would be retried forever.
+        if (error.message.startsWith("serialize binary"))
+          throw new CorvoError(error.message, { code: "invalid_argument", reason: "INVALID_VALUE" });
+        if (this.stopped?.aborted || this.client.closed || !mayRetry(error)) throw error;
+        const retryInMs = Math.max(error.retryAfterMs ?? 0, jitteredMs(failures, this.client.backoff));
+        this.onRetry?.(error, retryInMs);
+        await pause(retryInMs, this.stopped);
+      }
+    }
+  }
+}
+
+function resultsFor<Result>(sent: readonly unknown[], { results }: { results: Result[] }): Result[] {
+  if (results.length === sent.length) return results;
+  throw new CorvoError("The server's response is incomplete. A proxy may have cut it off.", {
+    code: "unavailable",
+    reason: "UNAVAILABLE",
+  });
+}

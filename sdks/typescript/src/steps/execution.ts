@@ -1,0 +1,256 @@
+// One run of a handler that uses steps. It tracks the calls of all parallel branches, and decides when the handler
+// cannot continue: because every branch waits, a step has failed, or the lease is lost. The handler is then abandoned,
+// which means that its calls never settle. That takes effect only once no step is running, so no finished work is lost.
+import { setImmediate } from "node:timers";
+import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { Delivery } from "../delivery.js";
+import { CorvoError, isAboutContent } from "../errors.js";
+import { describe } from "../failure.js";
+import type { Verdict } from "../outcome.js";
+import { StepFailed } from "./api.js";
+import { Journal } from "./journal.js";
+import { currentStep } from "./scope.js";
+
+/** Why a handler was abandoned. */
+interface Halt {
+  readonly verdict: Verdict;
+  /** Set if a step's function threw. Middleware may handle that error, but cannot change any other halt. */
+  readonly stepError?: { readonly thrown: unknown };
+}
+
+/** The result of a step call. It knows whether it is awaited, because only then may its wait suspend the job. */
+class StepPromise<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  isAwaited = false;
+  onAwaited: (() => void) | undefined;
+
+  // biome-ignore lint/suspicious/noThenProperty: this is a promise
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    this.onAwaited?.();
+    return super.then(onValue, onError);
+  }
+}
+
+/** A call that continues when all of its `open` steps have finished. */
+interface Waiter {
+  readonly open: Set<string>;
+  readonly promise: { readonly isAwaited: boolean };
+  resume(): void;
+}
+
+/** Waits until all of these steps have finished. */
+export type Until = (names: readonly string[]) => Promise<void> | undefined;
+
+export class Execution {
+  readonly journal: Journal;
+  halt: Halt | undefined;
+  /** How many of the records from earlier executions the handler has not reached yet. */
+  unreached = 0;
+  /** True while the handler repeats code that an earlier execution has run. */
+  isReplaying = false;
+  private readonly names = new Set<string>();
+  /** The waiting calls, by the names of their open steps. */
+  private readonly waiters = new Map<string, Waiter[]>();
+  /** The number of calls that are running a function or talking to the server. */
+  private busy = 0;
+  private isCheckScheduled = false;
+  /** Set when the handler has returned or thrown. */
+  private onIdle: (() => void) | undefined;
+  private isOver = false;
+
+  constructor(readonly delivery: Delivery) {
+    this.journal = new Journal(delivery, (record) => this.wake(record));
+  }
+
+  async load(): Promise<void> {
+    await this.journal.load();
+    this.unreached = this.journal.records.byName.size;
+    this.isReplaying = this.unreached > 0;
+  }
+
+  /** True if the handler is no longer given results, and can start no more steps. */
+  private get isClosing(): boolean {
+    return this.halt !== undefined || this.onIdle !== undefined;
+  }
+
+  /** Runs the body of a step call. The handler sees its result or a `StepFailed`, and any other error halts it. */
+  call<T>(name: string, body: (until: Until) => Promise<T>): Promise<T> {
+    let resolve!: (value: T) => void;
+    let reject!: (error: unknown) => void;
+    const promise = new StepPromise<T>((...settlers) => ([resolve, reject] = settlers));
+    if (!this.admit(name)) return promise;
+    this.busy++;
+    body((names) => this.wait(names, promise)).then(
+      (value) => {
+        if (!this.isClosing) resolve(value);
+        this.leave();
+      },
+      (thrown) => {
+        if (!(thrown instanceof StepFailed)) this.fail(name, thrown);
+        if (!this.isClosing) {
+          promise.catch(() => {}); // The handler may be awaiting another step first.
+          reject(thrown);
+        }
+        this.leave();
+      },
+    );
+    return promise;
+  }
+
+  /** Returns whether a new call may start. */
+  private admit(name: string): boolean {
+    const { phase, job, acknowledged, interrupted } = this.delivery;
+    const outer = currentStep(this.delivery);
+    if (outer !== "") {
+      const error = misuse(
+        "NESTED_STEP",
+        `It is used inside the function of step "${outer}". Move it into the handler.`,
+      );
+      this.fail(name, error);
+      throw error; // The outer function has to return before the job can fail.
+    }
+    if (phase === "middleware")
+      throw new Error(`Step "${name}" is used outside of the handler. Move it into the handler.`);
+    if (acknowledged) throw new Error(`Step "${name}" cannot run, because commit() has already finished the job.`);
+    if (this.halt?.verdict.call === "suspend")
+      process.emitWarning(
+        `Job ${job.id} was suspended before it reached step "${name}", because a parallel branch was awaiting something other than a step. Wrap that work in job.step().`,
+        "CorvoWarning",
+      );
+    if (interrupted && !this.isClosing) this.stop({ verdict: { call: "release", how: {} } });
+    return phase === "handler" && !this.isClosing;
+  }
+
+  /** Marks a name as used, and returns its record from an earlier execution if there is one. */
+  claim(name: string, kind: StepKind): StepRecord | undefined {
+    // A lone surrogate would come back from the server as a different name.
+    if (typeof name !== "string" || name === "" || Buffer.byteLength(name) > 255 || /\p{Surrogate}/u.test(name))
+      throw new TypeError("A step's name must be valid text of 1 to 255 bytes.");
+    if (this.names.has(name))
+      throw misuse(
+        "DUPLICATE_STEP",
+        "The job has already used this name. In a loop, add an index or an ID to the name.",
+      );
+    this.names.add(name);
+    const record = this.journal.records.byName.get(name);
+    if (!record || --this.unreached === 0) this.isReplaying = false;
+    if (!record || record.kind === kind) return record;
+    const [before, now] = [record.kind, kind].map((one) => StepKind[one].toLowerCase());
+    throw stepChanged(`It was recorded with the kind "${before}", but now has the kind "${now}".`);
+  }
+
+  /** Halts the handler because of an error in a step call, as opposed to an error in a step's function. */
+  fail(name: string, cause: unknown): void {
+    const error = cause instanceof CorvoError ? cause : misuse("INVALID_VALUE", describe(cause).error);
+    const message = `${error.reason} in step "${String(name).slice(0, 255)}": ${error.message}`;
+    const delayMs = error.retryAfterMs ?? (error.reason === "QUEUE_FULL" ? 1_000 : undefined);
+    if (delayMs !== undefined) return this.stop({ verdict: { call: "release", how: { delayMs, reason: message } } });
+    const thrown = new CorvoError(message, { ...error, cause });
+    const final = error.reason !== "STEP_CHANGED" && isAboutContent(error);
+    this.stop({ verdict: { call: "fail", thrown, how: { final } } });
+  }
+
+  /** Abandons the handler as soon as no step is running. The first reason counts. */
+  stop(halt: Halt): void {
+    if (!this.isOver) this.halt ??= halt;
+    this.scheduleCheck();
+  }
+
+  /** Call it when the lease is gone. A handler that is doing other work keeps its slot until its next step call. */
+  onLeaseLost(thrown: CorvoError): void {
+    if (this.busy > 0 || this.waiters.size > 0) this.stop({ verdict: { call: "fail", thrown, how: {} } });
+  }
+
+  /** Reads the latest records if a heartbeat shows that a waiting branch may be able to continue. */
+  onCursor(cursor: string): void {
+    if (this.isClosing || this.waiters.size === 0 || cursor === this.journal.records.cursor) return;
+    const [name] = this.waiters.keys();
+    this.busy++;
+    void this.journal
+      .write()
+      .catch((thrown) => this.fail(name, thrown))
+      .then(() => this.leave());
+  }
+
+  /** Call it when the handler has returned or thrown. `onIdle` is called after the running steps, unless they halt it. */
+  drain(onIdle: () => void): void {
+    this.onIdle = onIdle;
+    this.check();
+  }
+
+  private wait(names: readonly string[], promise: Pick<StepPromise<unknown>, "isAwaited" | "onAwaited">) {
+    const open = new Set(names.filter((name) => !this.journal.records.isFinished(name)));
+    if (open.size === 0) return undefined;
+    promise.onAwaited = () => this.scheduleCheck();
+    return new Promise<void>((resume) => {
+      const waiter = { open, promise, resume };
+      for (const name of open) this.waiters.set(name, [...(this.waiters.get(name) ?? []), waiter]);
+      this.leave();
+    });
+  }
+
+  private wake({ name, state }: StepRecord): void {
+    const waiters = this.waiters.get(name);
+    if (!waiters || state === StepState.OPEN) return;
+    this.waiters.delete(name);
+    for (const { open, resume } of waiters) {
+      open.delete(name);
+      if (open.size > 0) continue;
+      this.busy++;
+      resume();
+    }
+  }
+
+  private leave(): void {
+    if (--this.busy === 0 && (this.isClosing || this.waiters.size > 0)) this.scheduleCheck();
+  }
+
+  /** The check waits for the next turn of the event loop, by which every branch has made its next call. */
+  private scheduleCheck(): void {
+    if (this.isCheckScheduled) return;
+    this.isCheckScheduled = true;
+    setImmediate(() => {
+      this.isCheckScheduled = false;
+      this.check();
+    });
+  }
+
+  private check(): void {
+    if (this.busy > 0 || this.isOver) return;
+    const { reports, lostBy } = this.delivery;
+    if (reports?.size && !lostBy) return void Promise.allSettled(reports).then(() => this.scheduleCheck());
+    if (!this.isClosing) this.halt = this.suspension();
+    if (!this.isClosing) return;
+    this.isOver = true;
+    this.waiters.clear();
+    if (this.halt) this.delivery.abandon(this.halt.verdict, this.halt.stepError);
+    else this.onIdle?.();
+  }
+
+  /** The job resumes after the fewest finished steps that could let any branch continue. */
+  private suspension(): Halt | undefined {
+    const steps = new Set<string>();
+    let count = Number.POSITIVE_INFINITY;
+    for (const [name, waiters] of this.waiters)
+      for (const { open, promise } of waiters) {
+        if (!promise.isAwaited) continue;
+        steps.add(name);
+        count = Math.min(count, open.size);
+      }
+    return steps.size > 0 ? { verdict: { call: "suspend", steps: [...steps], count } } : undefined;
+  }
+}
+
+function misuse(reason: string, message: string): CorvoError {
+  return new CorvoError(message, { code: "invalid_argument", reason });
+}
+
+/** Returns the error for a record that does not fit the handler's current code. */
+export function stepChanged(difference: string): CorvoError {
+  const message = `${difference} Give the step a new name, restore the old code, or retry the job from this step.`;
+  return new CorvoError(message, { code: "failed_precondition", reason: "STEP_CHANGED" });
+}
