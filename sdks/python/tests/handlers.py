@@ -29,7 +29,7 @@ def square(task: int, job: corvo.SyncJob[int]) -> Square:
 
 @corvo.job("process-step", process=True)
 def steps(task: int, job: corvo.SyncJob[int]) -> None:
-    job.step(checkpoint={"task": task})
+    job.commit(checkpoint={"task": task})
 
 
 @corvo.job("process-fails", process=True, max_attempts=1, on_error=lambda error: corvo.Discard(f"no {error}"))

@@ -123,20 +123,20 @@ async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> No
 
 
 async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Client, queue: str) -> None:
-    stepped: list[str] = []
+    committed: list[str] = []
 
     @corvo.job(f"{queue}-chain", chain=corvo.Chain([corvo.Step(f"{queue}-never")]))
     async def exits(task: dict[str, int], job: corvo.Job[dict[str, int]]) -> None:
-        stepped.append((await job.step(exit_chain=True)).state)
+        committed.append((await job.commit(exit_chain=True)).state)
 
     @corvo.job(f"{queue}-agent", agent=corvo.Agent())
     def asks(task: int, job: corvo.SyncJob[int]) -> None:
-        stepped.append(job.step(agent_status="hold", hold_reason="may I?").state)
+        committed.append(job.commit(agent_status="hold", hold_reason="may I?").state)
 
     first, agent = await client.enqueue(exits, {}), await client.enqueue(asks, 1)
     async with corvo.Worker(client, [exits, asks]):
-        await until(lambda: len(stepped) == 2)
-    assert sorted(stepped) == ["completed", "held"]
+        await until(lambda: len(committed) == 2)
+    assert sorted(committed) == ["completed", "held"]
     assert (await client.batches.chain((await client.job(first.id)).chain_id or "")).state == "exited"
     assert (await client.job(agent.id)).hold_reason == "may I?"
 

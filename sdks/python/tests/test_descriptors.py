@@ -94,7 +94,7 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     end: Any = {"fence": 1, "result": 1, "checkpoint": 1, "exit_chain": True, "agent_status": "hold", "usage": USAGE}
     limits = end["limits"] = [corvo.LimitReport("l", cost=1, pause=1)]
     await client.ack("j", hold_reason="r", artifacts=files, **end)
-    await client.step("j", hold_reason="r", add=[corvo.add("q", 1)], keep=True, **end)
+    await client.commit("j", hold_reason="r", add=[corvo.add("q", 1)], keep=True, **end)
     await client.fail("j", "e", backtrace="b", fence=1, retry_after=1, final=True, limits=limits)
     await client.release(
         "j", fence=1, checkpoint=1, delay=1, cancel=True, reason="r", count_attempt=True, unstarted=True, limits=limits
@@ -112,7 +112,7 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
         for field in message.fields
         if field.name not in names and field.name not in NOT_OFFERED and not rules(field).hidden
     }
-    # A handler ends its chain with `job.step`, the worker adds the charges to an acknowledgement, and only a `Worker`
+    # A handler ends its chain with `job.commit`, the worker adds the charges to an acknowledgement, and only a `Worker`
     # or `WorkerFacts` describes a worker.
     assert missing == {"AckBatchItem.step_status", "AckBatchItem.limits", "HeartbeatRequest.worker"}
 

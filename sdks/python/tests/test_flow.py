@@ -158,7 +158,7 @@ async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
             ("time_limit_ms", lambda: sync.enqueue_many([corvo.add("q", 1), corvo.add(limited, 1)])),
             ("time_limit_ms", lambda: sync.batches.create(corvo.Callback(limited))),
             ("time_limit_ms", lambda: sync.schedules.put("s", "@daily", limited, 1)),
-            ("time_limit_ms", lambda: sync.step("j", add=[corvo.add(limited, 1)])),
+            ("time_limit_ms", lambda: sync.commit("j", add=[corvo.add(limited, 1)])),
         ]:
             with pytest.raises(corvo.CorvoError, match="upgrade the server") as raised:
                 call()

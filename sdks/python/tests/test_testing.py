@@ -12,7 +12,7 @@ async def test_work_reports_what_a_handler_did() -> None:
         await job.progress({"percent": 50})
         await job.checkpoint({"at": number})
         await job.usage(corvo.Usage(cost_usd=0.5, model="m"))
-        await job.step(add=[corvo.add("next", number + 1)], keep=True)
+        await job.commit(add=[corvo.add("next", number + 1)], keep=True)
         return {"number": number, "state": job.state, "before": job.last_checkpoint}
 
     done = await work(page, 7, state=1, checkpoint=2)
@@ -49,7 +49,7 @@ async def test_work_reports_how_an_agent_ends_its_iteration(status, outcome: str
     async def research(by_step: bool, job: corvo.Job[bool]) -> None:
         if not by_step:
             raise {"hold": corvo.Hold("risky"), "continue": corvo.Continue(), "done": corvo.Done()}[status]
-        states.append((await job.step(agent_status=status, hold_reason="risky")).state)
+        states.append((await job.commit(agent_status=status, hold_reason="risky")).state)
         raise OSError("too late to count")
 
     for by_step in (False, True):

@@ -249,7 +249,7 @@ async def test_a_handler_goes_on_after_the_step_that_ended_its_job(
 
     @corvo.job(queue, handler_timeout=0.01)
     async def tidies_up(task: None, job: corvo.Job[None]) -> None:
-        await job.step()
+        await job.commit()
         await until(lambda: due)
         expire(*due[0])
         await asyncio.sleep(0)
@@ -318,7 +318,7 @@ async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client
 async def test_a_step_completes_the_job_and_adds_others(client: corvo.Client, queue: str) -> None:
     @corvo.job(queue)
     async def split(task: list[int], job: corvo.Job[list[int]]) -> None:
-        await job.step(add=[corvo.add(f"{queue}-part", n) for n in task], result=len(task))
+        await job.commit(add=[corvo.add(f"{queue}-part", n) for n in task], result=len(task))
 
     async with corvo.Worker(client, [split]):
         added = await client.enqueue(split, [1, 2, 3])

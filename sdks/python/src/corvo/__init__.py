@@ -19,6 +19,8 @@ from .errors import (
     BudgetExceededError as BudgetExceededError,
     CallTimeoutError as CallTimeoutError,
     CorvoError as CorvoError,
+    Interrupted as Interrupted,
+    StepFailed as StepFailed,
     InvalidRequestError as InvalidRequestError,
     JobCancelledError as JobCancelledError,
     JobFailedError as JobFailedError,
@@ -65,6 +67,12 @@ from .outcome import (
     Usage as Usage,
 )
 from .servers import Tls as Tls
+from .step_calls import JobSteps as JobSteps, OutputEntry as OutputEntry, Signalled as Signalled, StepInfo as StepInfo, UniqueJob as UniqueJob, UnreadSignal as UnreadSignal
+from .steps.calls import Child as Child
+from .steps.sync_calls import SyncChild as SyncChild
+from .steps.log_handler import LogHandler as LogHandler
+from .steps.results import Approval as Approval, Winner as Winner
+from .steps.step_run import StepRun as StepRun
 from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
 from .types_gen import *
 from .work_calls import (
@@ -72,7 +80,7 @@ from .work_calls import (
     FailedAttempt as FailedAttempt,
     Heartbeat as Heartbeat,
     Lease as Lease,
-    Stepped as Stepped,
+    Committed as Committed,
     WorkerFacts as WorkerFacts,
 )
 from .worker import Worker as Worker

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import traceback
+import threading
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext, suppress
 from typing import Any
+from functools import partial
 
 from .delivery import Job, SyncJob
 from .errors import JobCancelledError
 from .job import JobDefinition, OnError
 from .outcome import Done, Failed, Outcome, text_of
+from .failures import apply_on_error, outcome_in
+from .steps.context import current_job
 from .trace import in_trace
 
 Next = Callable[[], Awaitable[Any]]
@@ -23,8 +26,6 @@ AroundJob = Callable[
 """Makes a context manager that is entered around a handler, on the handler's own thread. See `Worker`."""
 Execute = Callable[[JobDefinition[Any, Any], Job[Any, Any]], Awaitable[Any]]
 """Calls a handler: on the loop, in a thread or in a process."""
-TEXT_MAX = 64 * 1024
-"""The server truncates longer text."""
 
 
 async def attempt(
@@ -35,18 +36,42 @@ async def attempt(
     on_error: OnError | None = None,
 ) -> Outcome:
     """Runs the middleware and the handler. Raises only `CancelledError` and `KeyboardInterrupt`."""
+    context = job._context
+    context.on_error = (definition.on_error, on_error)
+    token = current_job.set(context)
+    try:
+        outcome = await _run_middleware(job, partial(_run_handler, definition, job, execute), middleware)
+        if context.execution:
+            # Middleware may choose another outcome for a step's error, as it may for the handler's own.
+            if not isinstance(context.verdict, Failed):
+                outcome = context.verdict or outcome
+            outcome = await context.call(context.execution.finish(outcome))
+        return outcome
+    finally:
+        context.close()
+        with suppress(ValueError):  # The garbage collector closes a stuck handler in another context.
+            current_job.reset(token)
 
-    async def handler() -> Any:
-        try:
-            return await execute(definition, job)
-        except Outcome as outcome:  # so that a span does not take it for an error
-            return outcome
-        except ExceptionGroup as group:  # of a `TaskGroup`
-            if chosen := _outcome_in(group):
-                return chosen
+
+async def _run_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], execute: Execute) -> Any:
+    """Returns or raises what middleware should see. Outcomes are returned, so that no span takes them for errors."""
+    context = job._context
+    try:
+        returned = await execute(definition, job)
+    except (KeyboardInterrupt, GeneratorExit):
+        raise
+    except BaseException as error:
+        returned = context.verdict or outcome_in(error)
+        if returned is None:
             raise
+    verdict = context.verdict
+    if isinstance(verdict, Failed) and isinstance(verdict.error, BaseException):
+        raise verdict.error
+    return verdict or returned
 
-    step: Next = handler
+
+async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[Middleware]) -> Outcome:
+    context = job._context
     for one in reversed(middleware):
         step = _wrapped(one, job, step)
     try:
@@ -57,8 +82,12 @@ async def attempt(
     except JobCancelledError as error:  # `on_error` must not override a cancellation
         return Failed(error)
     except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
-        return apply_on_error(error, (definition.on_error, on_error))
-    except (asyncio.CancelledError, KeyboardInterrupt):
+        return context.verdict or apply_on_error(error, context.on_error)
+    except asyncio.CancelledError:
+        if context.verdict:
+            return context.verdict
+        raise
+    except KeyboardInterrupt:
         raise
     except BaseException as error:  # noqa: BLE001 - `SystemExit` would end each worker that gets the job
         return Failed(error)
@@ -74,55 +103,16 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
         async with manager:
             return await call_handler(definition, job)
     with manager:
-        returned = definition(*(job.payload, given)[: definition.takes])
-        return await returned if definition.is_async else returned
-
-
-def _outcome_in(error: Exception) -> Outcome | None:
-    """Returns the first outcome in an exception group that contains only outcomes."""
-    if not isinstance(error, ExceptionGroup):
-        return error if isinstance(error, Outcome) else None
-    outcomes = [_outcome_in(one) for one in error.exceptions]
-    return outcomes[0] if all(outcomes) else None
+        if is_job_used:
+            job._context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
+        try:
+            returned = definition(*(job.payload, given)[: definition.takes])
+            return await returned if definition.is_async else returned
+        finally:
+            job._context.leave_handler()
 
 
 def _wrapped(middleware: Middleware, job: Job[Any, Any], step: Next) -> Next:
     return lambda: middleware(job, step)
 
 
-def apply_on_error(error: Exception, rules: Sequence[OnError | None]) -> Outcome:
-    """Asks each `on_error` function for an outcome. If none has one, the attempt fails."""
-    for rule in rules:
-        if rule is None:
-            continue
-        try:
-            outcome: object = rule(error)
-        except Outcome as raised:
-            outcome = raised
-        except Exception as mistake:  # noqa: BLE001 - the rule itself is wrong
-            return Failed(mistake)
-        if isinstance(outcome, Outcome):
-            outcome.__cause__ = outcome.__cause__ or error
-            return outcome
-        if outcome is not None:
-            wrong = TypeError(f"on_error must return an outcome or None, not {type(outcome).__name__}")
-            wrong.__cause__ = error
-            return Failed(wrong)
-    return Failed(error)
-
-
-def described(outcome: Outcome) -> tuple[str, str]:
-    """Returns the error message and the traceback to report."""
-    cause: BaseException | str | None = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
-    reason = text_of(getattr(outcome, "reason", "") or "")
-    if not isinstance(cause, BaseException):
-        return _sent(cause or reason or str(outcome)), getattr(outcome, "backtrace", "")
-    text = text_of(cause)
-    if not text or isinstance(cause, (KeyError, SystemExit)):  # "'name'" and "1" say little
-        text = "".join(traceback.format_exception_only(cause)).strip()
-    return _sent(reason or text), _sent("".join(traceback.format_exception(cause))[-TEXT_MAX:])
-
-
-def _sent(text: str) -> str:
-    """Truncates the text, and replaces lone surrogates, which protobuf cannot encode."""
-    return text[:TEXT_MAX].encode("utf-8", "replace").decode()

@@ -22,6 +22,7 @@ from .job_options import EnqueueOptions
 from .schedules import Schedules
 from .search import Search
 from .servers import Servers, Tls, addresses
+from .step_calls import StepCalls
 from .types_gen import JobInfo
 from .wire import Awaiting, Blocking
 from .work_calls import WorkCalls
@@ -33,7 +34,7 @@ Transport = Literal["auto", "http1"]
 _TRANSPORTS = get_args(Transport)
 
 
-class Client(WorkCalls, JobCalls):
+class Client(WorkCalls, JobCalls, StepCalls):
     """The asynchronous client for the Corvo API. Create one with `connect` and share it across your application.
 
     The client retries failed requests, and a request ID ensures that each change takes effect only once. When a request

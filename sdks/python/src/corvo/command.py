@@ -376,7 +376,7 @@ class _WorkerProcess:
             self._jobs_started += 1
             if self._jobs_started == limits.max_jobs:
                 return f"it has reached --max-jobs {limits.max_jobs}"
-        elif limits.max_memory and self._jobs_started and event.type in ("acked", "failed", "released"):
+        elif limits.max_memory and self._jobs_started and event.type in ("acked", "failed", "released", "suspended"):
             used = supervisor.resident_bytes()
             if used > limits.max_memory:
                 return f"it uses {used >> 20} MiB, which is more than --max-memory"

@@ -17,7 +17,7 @@ from .worker_options import WorkerEvent, log, log_event
 
 _REPEAT_S = 30
 """The same warning about the server is logged at most this often."""
-_ATTEMPT_ENDS = frozenset({"acked", "failed", "released", "lease_lost", "ack_refused", "report_refused"})
+_ATTEMPT_ENDS = frozenset({"acked", "failed", "released", "suspended", "lease_lost", "ack_refused", "report_refused"})
 
 
 def configure_logging(level: str | None, muted: Sequence[str] = ()) -> None:
@@ -65,8 +65,10 @@ class WorkerLog:
             log.info("%s completed in %.3f s", self._describe(job), seconds)
         elif event.type == "failed":
             raised = None if isinstance(event.error, Outcome) else event.error
-            attempt = f"attempt {job.attempt} of {job.max_attempts}"
+            attempt = f"attempt {job.attempt} of {job.attempt + job.attempts_left}"
             log.error("%s failed (%s): %s", self._describe(job), attempt, event.error, exc_info=raised)
+        elif event.type == "suspended":
+            log.info("%s is %s", self._describe(job), event.detail)
         elif event.type == "released" and seconds:  # a job that never started is not worth a line
             log.info("%s was released: %s", self._describe(job), event.error)
         else:

@@ -14,12 +14,15 @@ from typing import Any
 from corvo.v1 import worker_pb2 as pb
 
 from .acks import ack_item
-from .attempt import AroundJob, Middleware, apply_on_error, attempt, call_handler
+from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
 from .connection import Connection
 from .delivery import Job, LeaseState
 from .errors import CorvoError, JobCancelledError
 from .exits import contain_exits
+from .failures import apply_on_error
+from .steps.context import StepContext
+from .steps.host import StepHost
 from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
@@ -119,6 +122,7 @@ class Deliveries:
         self._prefetch = Prefetch(options.prefetch, options.concurrency)
         self._wait_timer: asyncio.TimerHandle | None = None
         self._processes = Processes(handling.around, handling.on_error)
+        self._steps = StepHost(connection, self._loop)
         self.frames = FrameLoop(connection, servers, options, handling.queues, self)
         self.threads = Threads("corvo-handler")
         self.leases: dict[str, Held] = {}
@@ -169,9 +173,8 @@ class Deliveries:
     def _delivery(self, message: pb.FetchBatchJob) -> _Delivery:
         definition = self._handling.definitions[message.queue]
         lease_state = LeaseState()
-        job: Job[Any, Any] = Job(
-            message, definition.payload.decode, self._connection, self._handling.state, lease_state
-        )
+        context = StepContext(self._steps, message, lease_state)
+        job: Job[Any, Any] = Job(context, definition.payload.decode, self._connection, self._handling.state)
         delivery = _Delivery(job, definition, lease_state, time.monotonic())
         lease_state.lose = partial(post, self._loop, self._lost, delivery)
         return delivery
@@ -355,6 +358,8 @@ class Deliveries:
         delivery.lease_state.on_cancel(reason)
         if delivery.task and delivery.definition.is_async and not delivery.definition.process:
             delivery.task.cancel(reason)
+        if execution := delivery.job._context.execution:
+            execution.cancel(reason)
         if delivery.task and reason != "SHUTDOWN":
             self._loop.call_later(self._options.stuck_grace, self._abandon, delivery)
 
@@ -370,7 +375,7 @@ class Deliveries:
         self.proceed()
 
     def _expire(self, delivery: _Delivery) -> None:
-        """The attempt took too long, unless a step has ended the job or another worker has it."""
+        """The attempt took too long, unless a commit has ended the job or another worker has it."""
         if delivery.lease_state.is_ours:
             self._cancel(delivery, "TIMEOUT")
             rules = (delivery.definition.on_error, self._handling.on_error)
@@ -418,6 +423,7 @@ class Deliveries:
         for task in self._reports:
             task.cancel()
         self.frames.end()
+        self._steps.close()
 
     def close(self) -> None:
         """Lets threads and processes of handlers end."""

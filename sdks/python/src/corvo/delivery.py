@@ -5,19 +5,24 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any, Generic, Literal
+from typing import Any, Generic, Literal, get_args
 
 from typing_extensions import TypeVar
 
 from .connection import Connection
-from .errors import JobCancelledError, NotFoundError, StaleFenceError, WrongStateError
+from .errors import Interrupted, JobCancelledError, NotFoundError, StaleFenceError, WrongStateError
 from .fetched_job import FetchedJob
 from .flow import COST_MAX, LimitReport, units
 from .job import NewJob
 from .outcome import Outcome, RateLimited, Usage
 from .payload import MISSING
+from .conversions import one_of
+from .steps.calls import Steps
+from .steps.sync_calls import SyncSteps
+from .steps.context import StepContext
+from .steps.output import LogLevel, data_entry, log_entry, text_entries
 from .threads import run
-from .work_calls import Heartbeat, Stepped, WorkCalls
+from .work_calls import Heartbeat, Committed, WorkCalls
 
 In = TypeVar("In", default=Any)
 State = TypeVar("State", default=Any)
@@ -29,7 +34,7 @@ class LeaseState:
 
     Attributes:
         cancelled: `LEASE_LOST`, `SHUTDOWN` or `TIMEOUT`, or None while the handler may continue.
-        acknowledged: A step has finished the job, so the handler's return value is ignored.
+        acknowledged: A commit has finished the job, so the handler's return value is ignored.
         lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
         charges: The limit and the cost of each call of `charge`.
         lose: Called when the server says that the lease is lost.
@@ -52,20 +57,25 @@ class LeaseState:
 class _Held(FetchedJob[In], Generic[In, State]):
     """The shared base of `Job` and `SyncJob`."""
 
-    __slots__ = ("_lease_state", "connection", "state")
+    __slots__ = ("_context", "_lease_state", "connection", "state")
 
     def __init__(
-        self, message: Any, read: Callable[[str], In], connection: Connection, state: State, lease_state: LeaseState
+        self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State
     ) -> None:
-        super().__init__(message, read)
+        super().__init__(context.job, read)
         self.state = state
         self.connection = connection
-        self._lease_state = lease_state
+        self._lease_state = context.lease
+        self._context = context
 
     @property
     def cancelled(self) -> str | None:
-        """Why the handler should stop (`LEASE_LOST`, `SHUTDOWN` or `TIMEOUT`), or None if it may continue."""
-        return self._lease_state.cancelled
+        """Why the handler should stop, or None if it may continue.
+
+        The reasons are `LEASE_LOST`, `SHUTDOWN`, `TIMEOUT`, `SUSPENDED` (the job has to wait for a step) and
+        `STEP_FAILED` (a step has stopped the attempt).
+        """
+        return self._lease_state.cancelled or self._context.interruption
 
     @property
     def lease_expires_at(self) -> datetime | None:
@@ -76,6 +86,23 @@ class _Held(FetchedJob[In], Generic[In, State]):
         """Raises `JobCancelledError` if the handler should stop. Call it regularly in a long `def` handler."""
         if self._lease_state.cancelled:
             raise JobCancelledError(self._lease_state.cancelled)
+        if self._context.interruption:
+            raise Interrupted
+
+    def write(self, text: str) -> None:
+        """Streams text, such as a model's tokens, to the job's output. Do not await it.
+
+        Like `data` and `log`, it writes nothing while the handler is replaying code that has already run.
+        """
+        self._context.emit(text_entries(text))
+
+    def data(self, value: Any) -> None:
+        """Adds a JSON value of up to 64 KiB to the job's output. Any other value is replaced by a warning."""
+        self._context.emit([data_entry(value)])
+
+    def log(self, message: str, /, level: LogLevel = "info", **fields: Any) -> None:
+        """Adds a log line with structured fields to the job's output, truncated to 64 KiB. See also `LogHandler`."""
+        self._context.emit([log_entry(message, one_of("level", level, get_args(LogLevel)), fields)])
 
     def charge(self, limit: str, cost: float) -> None:
         """Reports the attempt's real cost to one of the job's rate limits, such as the tokens that a model has used.
@@ -120,15 +147,24 @@ class _Held(FetchedJob[In], Generic[In, State]):
         self._lease_state.lose()
         return JobCancelledError("LEASE_LOST")
 
-    async def _step(self, **words: Any) -> Stepped:
+    async def _commit(self, **words: Any) -> Committed:
+        if not words["keep"]:
+            if self._context.verdict and not self._lease_state.cancelled:  # The job still has steps to run.
+                raise Interrupted
+            await self._context.flush(blocking=isinstance(self, SyncJob))
         limits = () if words["keep"] else self._limit_reports()
         try:
-            stepped = await self._calls().step(self.id, fence=self.fence, limits=limits, **words)
+            committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
             raise self._lost() from error
-        if stepped.state != "active":
+        if committed.state != "active":
             self._lease_state.acknowledged = True
-        return stepped
+        return committed
+
+    async def _progress(self, value: Mapping[str, Any]) -> None:
+        if not self._context.is_replaying:
+            await self._context.flush(blocking=isinstance(self, SyncJob))
+            await self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value))
 
     async def _beat(self, heartbeat: Heartbeat) -> bool:
         lease = (await self._calls().heartbeat({self.id: heartbeat}))[self.id]
@@ -138,7 +174,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
         return lease.over_budget
 
 
-class SyncJob(_Held[In, State]):
+class SyncJob(_Held[In, State], SyncSteps):
     """The second argument of a `def` handler, typed as `SyncJob[Payload, State]`.
 
     `state` is the value that the worker's `lifespan` yields. Methods that call the server raise `JobCancelledError` if
@@ -149,17 +185,17 @@ class SyncJob(_Held[In, State]):
 
     def checkpoint(self, value: Any) -> None:
         """Saves the handler's state (at most 256 KiB as JSON), so that a retry can resume from `last_checkpoint`."""
-        run(self._step(checkpoint=value, keep=True))
+        run(self._commit(checkpoint=value, keep=True))
 
     def progress(self, value: Mapping[str, Any]) -> None:
         """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
-        run(self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value)))
+        run(self._progress(value))
 
     def usage(self, usage: Usage) -> bool:
         """Reports the tokens and cost used since the last report. Returns True if the job has exceeded a budget."""
         return run(self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage)))
 
-    def step(
+    def commit(
         self,
         *,
         add: Iterable[NewJob] = (),
@@ -170,13 +206,13 @@ class SyncJob(_Held[In, State]):
         exit_chain: bool = False,
         agent_status: Literal["continue", "hold", "done"] | None = None,
         hold_reason: str = "",
-    ) -> Stepped:
-        """Atomically saves a checkpoint, reports usage and enqueues child jobs. See `Job.step` for the arguments."""
+    ) -> Committed:
+        """Atomically saves a checkpoint, reports usage and enqueues child jobs. See `Job.commit` for the arguments."""
         end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
-        return run(self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end))
+        return run(self._commit(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end))
 
 
-class Job(_Held[In, State]):
+class Job(_Held[In, State], Steps):
     """The second argument of an `async def` handler, typed as `Job[Payload, State]`.
 
     `state` is the value that the worker's `lifespan` yields. If the handler should stop, it gets a `CancelledError`,
@@ -191,11 +227,11 @@ class Job(_Held[In, State]):
 
         A handler that is cancelled by the worker's shutdown still has 2 seconds to call it.
         """
-        await self._step(checkpoint=value, keep=True)
+        await self._commit(checkpoint=value, keep=True)
 
     async def progress(self, value: Mapping[str, Any]) -> None:
         """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
-        await self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value))
+        await self._progress(value)
 
     async def usage(self, usage: Usage) -> bool:
         """Reports the tokens and cost used since the last report. Returns True if the job has exceeded a budget.
@@ -204,7 +240,7 @@ class Job(_Held[In, State]):
         """
         return await self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage))
 
-    async def step(
+    async def commit(
         self,
         *,
         add: Iterable[NewJob] = (),
@@ -215,7 +251,7 @@ class Job(_Held[In, State]):
         exit_chain: bool = False,
         agent_status: Literal["continue", "hold", "done"] | None = None,
         hold_reason: str = "",
-    ) -> Stepped:
+    ) -> Committed:
         """Atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job by default.
 
         Args:
@@ -224,16 +260,16 @@ class Job(_Held[In, State]):
                 kept.
             usage: The tokens and cost that were used since the last report.
             result: The job's result, at most 256 KiB as JSON.
-            keep: True keeps the job running. Otherwise the step completes the job, and the handler's return value is
+            keep: True keeps the job running. Otherwise the call completes the job, and the handler's return value is
                 ignored. You cannot combine it with `result`, `exit_chain` or `agent_status`.
             exit_chain: True skips the remaining steps of the job's chain.
-            agent_status: For an agent job, `continue` asks for another iteration and `hold` asks for approval.
+            agent_status: `continue` asks for another iteration, and `hold` asks for approval of an agent job.
             hold_reason: Tells the approver why the job is held, in at most 4 KiB.
         """
         end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
-        return await self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end)
+        return await self._commit(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end)
 
     def for_thread(self) -> SyncJob[In, State]:
         """Returns this job with blocking methods. Only the SDK calls it."""
         blocking = replace(self.connection, wire=self.connection.wire.blocking())
-        return SyncJob(self._message, self._read, blocking, self.state, self._lease_state)
+        return SyncJob(self._context, self._read, blocking, self.state)

@@ -23,7 +23,7 @@ In = TypeVar("In")
 
 
 def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> NewJob:
-    """Prepares a job for `enqueue_many`, `enqueue_batch` or `step` without sending it. See `EnqueueOptions`."""
+    """Prepares a job for `enqueue_many`, `enqueue_batch` or `commit` without sending it. See `EnqueueOptions`."""
     return NewJob(enqueue_request(job, payload, options))
 
 

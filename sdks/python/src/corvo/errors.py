@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -145,6 +146,29 @@ class JobCancelledError(CorvoError):
         super().__init__(CANCELLATIONS[reason], reason=reason, code="aborted")
 
 
+class StepFailed(CorvoError):
+    """A step has failed for good. Catch it to compensate; otherwise the job is dead without further attempts.
+
+    Attributes:
+        step: The step's name.
+        error: The stored error message. The original exception is not available, because a replay would not have it.
+        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_CANCELLED`,
+            `CHILD_DELETED`, `TOO_LARGE` or `BUDGET_EXCEEDED`.
+        child_job_id: The ID of the step's child job, or None.
+    """
+
+    def __init__(self, step: str, error: str, reason: str = "", child_job_id: str = "") -> None:
+        super().__init__(f'step "{step}" failed: {error}', reason=reason or "STEP_FAILED", code="aborted")
+        self.step, self.error, self.child_job_id = step, error, child_job_id or None
+
+
+class Interrupted(asyncio.CancelledError):
+    """Stops a handler in a step call, for example because its job is suspended. `job.cancelled` gives the reason.
+
+    `except Exception` does not catch it. If you catch it anyway, no more steps run and your result is ignored.
+    """
+
+
 CANCELLATIONS = {
     "LEASE_LOST": "this worker no longer holds the job's lease: the job was cancelled, or the lease expired",
     "SHUTDOWN": "the worker is shutting down",
@@ -216,6 +240,12 @@ def closed_error() -> CorvoError:
 def is_temporary(error: CorvoError) -> bool:
     """Whether the error is temporary, so that a call that is safe to retry may succeed later."""
     return error.reason != "CANCELLED" and (error.retryable or error.outcome_unknown)
+
+
+def is_lease_lost(error: CorvoError) -> bool:
+    """Whether a request about a running job failed because this worker no longer has the job."""
+    is_about_child = ".call" in (error.field or "")
+    return error.reason in ("STALE_FENCE", "WRONG_STATE", "NOT_FOUND", "LEASE_LOST") and not is_about_child
 
 
 def final(error: CorvoError) -> bool:

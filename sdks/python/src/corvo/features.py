@@ -59,10 +59,12 @@ class Features:
         info = await connection.call(pb.GetServerInfoRequest(), pb.GetServerInfoResponse)
         self._known.update(info.features)
         for feature in sorted(needed - self._known):
+            problem = f"{feature}; upgrade the server"
+            if feature in _FIELDS:
+                problem = f"the option {feature} and would ignore it; upgrade the server, or remove the option"
             raise error_of(
-                f"the server (version {info.server_version or 'unknown'}) does not support the option {feature} and "
-                "would ignore it; upgrade the server, or remove the option",
+                f"the server (version {info.server_version or 'unknown'}) does not support {problem}",
                 reason="UNSUPPORTED",
                 code="unimplemented",
-                field=_FIELDS[feature],
+                field=_FIELDS.get(feature),
             )

@@ -50,6 +50,11 @@ class FetchedJob(Generic[In]):
         return int(self._message.max_retries)
 
     @property
+    def attempts_left(self) -> int:
+        """How many more attempts the job had when this attempt started. Each finished step restores all of them."""
+        return max(0, self.max_attempts - self.attempt + int(self._message.attempts_before))
+
+    @property
     def lease(self) -> int:
         """How many seconds the job stays reserved for this worker without a heartbeat."""
         return int(self._message.lease_duration)

@@ -278,10 +278,11 @@ def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[An
         remedy = "the types in a handler's signature must be available at run time"
         raise TypeError(f"{handler.__name__}: {error}; {remedy}") from None
     payload = hints.get(names[0], Any) if names else Any
-    return payload, _without_outcomes(hints.get("return", Any)), len(names)
+    return payload, without_outcomes(hints.get("return", Any)), len(names)
 
 
-def _without_outcomes(declared: Any) -> Any:
+def without_outcomes(declared: Any) -> Any:
+    """Returns the result type in a return annotation such as `str | Snooze`."""
     members = typing.get_args(declared) if _is_union(declared) else (declared,)
     kept = tuple(one for one in members if not (isinstance(one, type) and issubclass(one, Outcome)))
     return Union[kept] if kept else Any  # noqa: UP007 - made at run time

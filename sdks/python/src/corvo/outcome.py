@@ -148,7 +148,9 @@ class Done(Outcome):
 
 
 class Continue(Outcome):
-    """Puts an agent job at the back of its queue for another iteration, unless a limit or an approval policy holds it.
+    """Puts the job at the back of its queue for another iteration, unless a limit or an approval policy holds it.
+
+    The next iteration has no steps and keeps the unread signals, so use this outcome for endless loops.
 
     Args:
         checkpoint: State that the next iteration reads from `job.last_checkpoint`. By default, the previous checkpoint
@@ -185,6 +187,14 @@ class Failed(Outcome):
         self.error = error
         self.backtrace = backtrace
         super().__init__(text_of(error))
+
+
+class Suspend(Outcome):
+    """The outcome of a handler that has to wait until `count` of `steps` have finished. Only the SDK creates it."""
+
+    def __init__(self, steps: list[str], count: int, cursor: str) -> None:
+        self.steps, self.count, self.cursor = steps, count, cursor
+        super().__init__(f'waiting for step "{steps[0]}"' + (f" and {len(steps) - 1} more" if steps[1:] else ""))
 
 
 def text_of(error: object) -> str:

@@ -98,6 +98,11 @@ class Codec(Generic[T]):
             _reject_changes(value, self.decode(text), self.what)
         return text
 
+    @property
+    def type_name(self) -> str:
+        """The declared type, for error messages."""
+        return self._declared.__name__ if isinstance(self._declared, type) else str(self._declared)
+
     def has_field(self, names: Iterable[str]) -> bool:
         """Whether the type is a class with one of these fields."""
         classes = getattr(self._declared, "__mro__", ())

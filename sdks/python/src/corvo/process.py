@@ -10,6 +10,7 @@ import signal
 import sys
 import threading
 from collections.abc import AsyncGenerator, Iterable, Iterator
+from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.connection import Connection as Pipe
@@ -17,9 +18,15 @@ from typing import Any, TypeVar
 
 from google.protobuf.message import Message
 
+from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, OutputChunkResult
 from corvo.v1.worker_pb2 import FetchBatchJob, StepResponse
 
-from .attempt import AroundJob, attempt, call_handler, described
+from .attempt import AroundJob, attempt, call_handler
+from .failures import described
+from .features import Features
+from .steps.context import StepContext
+from .steps.host import StepHost
+from .steps.records import RecordCache
 from .connection import Connection
 from .delivery import Job, LeaseState, SyncJob
 from .errors import CorvoError, JobCancelledError
@@ -28,7 +35,7 @@ from .job import JobDefinition, OnError
 from .outcome import Failed, Outcome, Release
 from .process_group import kill_group, lead_group, reap_group
 from .signals import accept_signals, handling, held_back
-from .threads import run
+from .threads import run, running_loop
 from .wire import Wire
 
 Response = TypeVar("Response", bound=Message)
@@ -118,7 +125,7 @@ class _Process:
                 reap_group(self._process, killed=False)
                 job._lease_state.charges = message.charges
                 return message.outcome
-            answer = _forward(job.connection, *message)
+            answer = _forward(job, *message)
             if isinstance(answer, StepResponse) and answer.state != "active":
                 job._lease_state.acknowledged = True
             self._pipe.send(answer)
@@ -142,10 +149,14 @@ class _Process:
         return self._process.exitcode
 
 
-def _forward(connection: Connection, path: str, request: Message, kind: type[Message], timeout: float) -> Any:
+def _forward(job: SyncJob[Any, Any], path: str, request: Message, kind: type[Message], timeout: float) -> Any:
     """Sends a handler's request from the worker, with the worker's credentials and retries."""
+    if isinstance(request, AppendOutputRequest):  # Middleware writes output too, and a lease has only one numbering.
+        job._context.start().output.append(request.chunks[0].entries)
+        run(job._context.flush(blocking=True))
+        return AppendOutputResponse(results=[OutputChunkResult()])
     try:
-        return run(connection.call(request, kind, timeout=timeout))
+        return run(job.connection.call(request, kind, timeout=timeout))
     except CorvoError as error:
         return error
 
@@ -209,6 +220,7 @@ def _serve(pipe: Pipe) -> None:
 
 
 def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
+    cache, features = RecordCache(), Features()
     while True:
         try:
             module, name, message, pickled_hooks = pipe.recv()
@@ -218,12 +230,9 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
         around, on_error = pickle.loads(pickled_hooks)
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
         wire = _Forwarding(pipe)
-        connection = Connection(wire, tries=1)
+        connection = Connection(wire, tries=1, features=features)
         lease_state.acknowledged, lease_state.charges = False, []
-        job: Job[Any, Any] = Job(
-            FetchBatchJob.FromString(message), definition.payload.decode, connection, None, lease_state
-        )
-        work = attempt(definition, job, partial(call_handler, around=around), on_error=on_error)
+        work = _attempt(definition, FetchBatchJob.FromString(message), connection, lease_state, cache, around, on_error)
         # Under a running event loop, a `def` handler could use neither `asyncio.run` nor Django's ORM.
         outcome = asyncio.run(work) if definition.is_async else run(work)
         wire.end()
@@ -231,6 +240,14 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
             outcome = Release()
         lease_state.cancelled = None
         pipe.send(_Finished(_sendable(outcome), lease_state.charges))
+
+
+async def _attempt(
+    definition: JobDefinition[Any, Any], message: FetchBatchJob, connection: Connection, lease_state: LeaseState, cache: RecordCache, around: AroundJob | None, on_error: OnError | None
+) -> Outcome:
+    with closing(StepHost(connection, running_loop(), cache)) as host:
+        job: Job[Any, Any] = Job(StepContext(host, message, lease_state), definition.payload.decode, connection, None)
+        return await attempt(definition, job, partial(call_handler, around=around), on_error=on_error)
 
 
 def _sendable(outcome: Outcome) -> Outcome:

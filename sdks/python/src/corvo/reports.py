@@ -6,11 +6,14 @@ import asyncio
 from functools import partial
 from typing import Any, Literal
 
-from .attempt import described
+from corvo.v1.step_pb2 import StepUpdate, Suspension
+
+from .failures import described
 from .client import Client
 from .delivery import Job
-from .errors import CorvoError
-from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze
+from .errors import CorvoError, is_lease_lost
+from .flow import encode_reports
+from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
 from .payload import MISSING
 from .requests import new_request_id
 from .retry import Backoff
@@ -25,7 +28,10 @@ class Unstarted(Release):
 
 
 async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> WorkerEvent:
-    """Fails or releases a job, and keeps retrying during an outage until the worker stops."""
+    """Fails, releases or suspends a job, and keeps retrying during an outage until the worker stops."""
+    await job._context.flush()
+    if isinstance(outcome, Suspend):
+        return await _suspend(job, outcome)
     error = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
     cause = error if isinstance(error, BaseException) else outcome
     request_id = new_request_id()  # the same for each try, so that it counts once
@@ -39,6 +45,16 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
             if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
                 return WorkerEvent("report_refused", job=job, error=refused)
         await asyncio.sleep(Backoff().wait(30))
+
+
+async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
+    until = Suspension(steps=outcome.steps, count=outcome.count, limits=encode_reports(job._limit_reports()))
+    try:
+        await job._context.host.update(StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until))
+    except CorvoError as error:
+        if not is_lease_lost(error):  # A suspension that was resent finds that its lease is gone.
+            raise
+    return WorkerEvent("suspended", job=job, detail=str(outcome))
 
 
 async def _report(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
+from dataclasses import fields
 
 from corvo.v1 import worker_pb2 as pb
 
@@ -35,6 +36,11 @@ def usage_report(usage: Usage | None) -> pb.UsageReport | None:
         provider=usage.provider,
         cost_usd=usage.cost_usd,
     )
+
+
+def decode_usage(report: pb.UsageReport) -> Usage:
+    """Converts usage from its message."""
+    return Usage(**{field.name: getattr(report, field.name) for field in fields(Usage)})
 
 
 MESSAGE_BYTES_MAX = 16 * 1024 * 1024

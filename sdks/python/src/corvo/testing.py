@@ -6,7 +6,10 @@ The pytest fixture `corvo_server` starts a real server with a clock that the tes
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
+import asyncio
+from contextlib import closing
+from copy import copy
+from collections.abc import Mapping, AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Self, TypeVar
@@ -14,7 +17,7 @@ from typing import Any, Self, TypeVar
 from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
 
-from corvo.v1 import worker_pb2 as pb
+from corvo.v1 import output_pb2, step_pb2, worker_pb2 as pb
 
 from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
@@ -27,7 +30,13 @@ from .flow import Flow, decode_flow, encode_flow
 from .http1 import Metadata
 from .job import JobDefinition, OnError
 from .job_options import DEFAULT_BACKOFF, flow_of
-from .outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Usage
+from .outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
+from .requests import decode_usage
+from .step_calls import OutputEntry, StepInfo, decode_entry, decode_step
+from .steps.context import StepContext
+from .steps.host import StepHost
+from .steps.in_memory import InMemorySteps
+from .steps.results import Approval
 from .payload import MISSING, optional_json, parsed
 from .sync_client import SyncClient
 from .threads import run
@@ -64,7 +73,7 @@ class _Record:
     usage: list[Usage] = field(default_factory=list)
     result: Any = MISSING
     ended: Outcome | None = None
-    """How a step has ended the attempt."""
+    """How a commit has ended the attempt."""
 
 
 class _Recording:
@@ -72,19 +81,19 @@ class _Recording:
 
     def __init__(self) -> None:
         self.record = _Record()
+        self.methods: dict[type[Message], Callable[[Any], Any]] = {
+            pb.EnqueueRequest: self._enqueue,
+            pb.EnqueueBatchRequest: self._enqueue_batch,
+            pb.StepRequest: self._commit,
+            pb.HeartbeatRequest: self._heartbeat,
+            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow", "time_limit", "steps", "output"]),
+        }
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        """Accepts enqueues, steps and heartbeats, and rejects other calls."""
-        answers: dict[type[Message], Callable[[Any], Any]] = {
-            pb.EnqueueRequest: self._enqueue,
-            pb.EnqueueBatchRequest: self._enqueue_batch,
-            pb.StepRequest: self._step,
-            pb.HeartbeatRequest: self._heartbeat,
-            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow", "time_limit"]),
-        }
-        answer = answers.get(type(request))
+        """Serves the calls in `methods`, and rejects the others."""
+        answer = self.methods.get(type(request))
         if answer is None:
             message = f"{path.rpartition('/')[2]} needs a server: use the fixture corvo_server"
             raise error_of(message, reason="UNSUPPORTED", code="unimplemented")
@@ -131,7 +140,7 @@ class _Recording:
         batch_id = "batch_1" if request.HasField("batch") else ""
         return pb.EnqueueBatchResponse(job_ids=[self._add(one) for one in request.jobs], batch_id=batch_id)
 
-    def _step(self, request: pb.StepRequest) -> pb.StepResponse:
+    def _commit(self, request: pb.StepRequest) -> pb.StepResponse:
         if request.checkpoint_json:
             self.record.checkpoints.append(parsed(request.checkpoint_json))
         self._use(request)
@@ -151,8 +160,10 @@ class _Recording:
 
     def _use(self, message: pb.StepRequest | pb.HeartbeatJobUpdate) -> None:
         if message.HasField("usage"):
-            values = {descriptor.name: value for descriptor, value in message.usage.ListFields()}
-            self.record.usage.append(Usage(**values))
+            self._charge(message.usage)
+
+    def _charge(self, usage: pb.UsageReport) -> None:
+        self.record.usage.append(decode_usage(usage))
 
 
 class _Completed(Coroutine[Any, Any, Any]):
@@ -235,13 +246,16 @@ class Worked:
 
     Attributes:
         outcome: `complete` if the handler returned a value, and `fail` if it raised an ordinary exception. Otherwise it
-            is `retry`, `snooze`, `discard`, `cancel`, `release`, `rate_limited`, `continue` or `hold`.
+            is `retry`, `snooze`, `discard`, `cancel`, `release`, `rate_limited`, `continue` or `hold`. It is
+            `suspended` if the job waits without a timeout for something that you did not pass to `work`.
         result: The handler's result after a round trip through JSON.
         error: The exception or the outcome that finished the attempt, or None if the job completed.
         delay: The delay in seconds that a `Snooze`, a `Retry` or a `RateLimited` asked for, or None.
         charges: The costs that the attempt reports to the job's limits, by the name of the limit.
         checkpoints, progress, usage, artifacts: What the handler reported, oldest first.
-        added: The jobs that the handler enqueued with `job.step`.
+        added: The jobs that the handler enqueued with `job.commit` or as the children of steps.
+        steps: The job's steps by name, in the order of their creation.
+        output: The logs, text and data that the handler wrote.
     """
 
     outcome: str
@@ -254,6 +268,8 @@ class Worked:
     progress: list[Any]
     usage: list[Usage]
     added: list[Added]
+    steps: dict[str, StepInfo]
+    output: list[OutputEntry]
 
 
 async def work(
@@ -265,11 +281,18 @@ async def work(
     attempt_number: int = 1,
     tags: dict[str, Any] | None = None,
     flow: Flow | None = None,
+    steps: Mapping[str, Any] | None = None,
+    signals: Mapping[str, Sequence[Any]] | None = None,
+    answers: Mapping[str, bool | Approval] | None = None,
+    children: Mapping[str, Any] | None = None,
     on_error: OnError | None = None,
     middleware: Sequence[Middleware] = (),
     around_job: AroundJob | None = None,
 ) -> Worked:
     """Runs one job through its handler without a server. The payload and the result go through JSON.
+
+    Sleeps and timeouts pass at once. After each suspension the handler starts again from the top, as it does in a
+    worker. A failed attempt is not retried.
 
     Args:
         payload: The handler's payload. For a job that collects items, pass the list of items.
@@ -278,6 +301,12 @@ async def work(
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
         tags: The value of `job.tags`.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
+        steps: The results of `job.step` calls that count as already finished, by name. An exception makes the step
+            raise `StepFailed`.
+        signals: The signals that the job has been sent, as a list of values for each name: `{"paid": [True]}`.
+        answers: The answers to `job.approval`, by the step's name.
+        children: The results of child jobs by the step's name, such as `translate/0`, in the order in which they
+            finish. An exception means that the child is dead. The children's own handlers do not run.
         on_error, middleware, around_job: The hooks that you would give to the worker.
     """
     given: Any = payload
@@ -291,17 +320,36 @@ async def work(
         flow=encode_flow(flow_of(job, given[0] if job.collect else given, flow)),
         time_limit_ms=millis("time_limit", job.options.get("time_limit")),
         attempt=attempt_number,
-        max_retries=max(3, attempt_number),
+        max_retries=max(job.options.get("max_attempts") or 3, attempt_number),
         lease_duration=60,
         fence=attempt_number,
         checkpoint_json=optional_json(checkpoint, "checkpoint"),
         tags_json=optional_json(tags or {}, "tags"),
         agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
     )
-    held: Job[In, Any] = Job(message, job.payload.decode, Connection(wire), state, LeaseState())
-    outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
-    record = wire.record
-    outcome = record.ended or outcome  # after such a step, the end of the handler counts for nothing
+    store = InMemorySteps(
+        message, wire._add, wire._charge, steps=steps or {}, signals=signals or {}, answers=answers or {}, children=children or {}
+    )
+    wire.methods[step_pb2.WriteStepsRequest] = store.write_steps
+    wire.methods[step_pb2.ListStepsRequest] = store.list_steps
+    wire.methods[output_pb2.AppendOutputRequest] = store.append_output
+    connection, lease_state = Connection(wire), LeaseState()
+    with closing(StepHost(connection, asyncio.get_running_loop() if job.is_async else None)) as host:
+        while True:
+            context = StepContext(host, copy(message), lease_state)
+            held: Job[In, Any] = Job(context, job.payload.decode, connection, state)
+            outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
+            if not (isinstance(outcome, Suspend) and store.resume(outcome)):
+                return _worked(job, held, outcome, wire.record, store)
+            message.fence += 1
+            if wire.record.checkpoints:
+                message.checkpoint_json = optional_json(wire.record.checkpoints[-1], "checkpoint")
+
+
+def _worked(
+    job: JobDefinition[Any, Any], held: Job[Any, Any], outcome: Outcome, record: _Record, store: InMemorySteps
+) -> Worked:
+    outcome = record.ended or outcome  # after such a commit, the end of the handler counts for nothing
     try:
         reports = held._limit_reports(outcome)
     except ValueError as error:
@@ -325,10 +373,12 @@ async def work(
         progress=record.progress,
         usage=[*record.usage, used] if used else record.usage,
         added=record.added,
+        steps={name: decode_step(one) for name, one in store.records.items()},
+        output=[decode_entry(entry) for entry in store.output],
     )
 
 
-_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", RateLimited: "rate_limited"}
+_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", RateLimited: "rate_limited", Suspend: "suspended"}
 
 
 def _delay_of(outcome: Outcome) -> float | None:

@@ -62,6 +62,14 @@ class PerLoop(Generic[T]):
         return value
 
 
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    """Returns this thread's running event loop, or None if it has none."""
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
 def post(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *arguments: Any) -> None:
     """Calls a function on an event loop soon, unless the loop is closed."""
     with suppress(RuntimeError):

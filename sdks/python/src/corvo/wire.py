@@ -17,6 +17,7 @@ from typing import Protocol, TypeVar
 
 from google.protobuf.message import DecodeError, Message
 
+from corvo.v1.output_pb2 import ReadOutputRequest
 from corvo.v1.worker_pb2 import LifecycleStreamRequest, LifecycleStreamResponse, SubscribeRequest
 
 from .endpoint import envelope
@@ -35,10 +36,13 @@ _IDLE_TIMEOUT_S = 15.0
 It is longer than a node waits for a leader, and well within the default lease.
 """
 _EVENTS_IDLE_TIMEOUT_S = 45.0
-"""The server sends a keep-alive on a stream of events every 15 s."""
+"""The server sends a keep-alive on a stream of events or output every 15 s."""
 _IN_FLIGHT_MAX = 32
 """Each running call needs a connection, so a burst of thousands must wait instead of using up file descriptors."""
-_LEASE_METHODS = frozenset(_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step"))
+_LEASE_METHODS = frozenset(
+    [_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step")]
+    + ["/corvo.v1.StepService/WriteSteps", "/corvo.v1.OutputService/AppendOutput"]
+)
 """Leases depend on these calls, so they have a limit of their own and never wait behind others."""
 
 
@@ -86,7 +90,7 @@ class _HttpWire:
         if len(body) > MESSAGE_BYTES_MAX:
             message = f"the request has {len(body)} bytes, and the limit is {MESSAGE_BYTES_MAX}"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument")
-        idle_timeout = _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) else math.inf
+        idle_timeout = _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) or path in _LEASE_METHODS else math.inf
         policy = WaitPolicy(self._waiter, time.monotonic() + timeout, idle_timeout)
         endpoint, timed_out = servers.current(), False
         if watch := None if wait else servers.watch(endpoint.url):
@@ -112,7 +116,7 @@ class _HttpWire:
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
     ) -> AsyncGenerator[Response, None]:
         deadline = math.inf if timeout is None else time.monotonic() + timeout
-        idle_timeout = _EVENTS_IDLE_TIMEOUT_S if type(request) is SubscribeRequest else math.inf
+        idle_timeout = _EVENTS_IDLE_TIMEOUT_S if type(request) in (SubscribeRequest, ReadOutputRequest) else math.inf
         policy = WaitPolicy(self._waiter, deadline, idle_timeout)
         return self._stream(path, envelope(request.SerializeToString()), response, metadata, policy)
 

@@ -50,11 +50,11 @@ class FailedAttempt:
 
 
 @dataclass(frozen=True, slots=True)
-class Stepped:
-    """The result of a step.
+class Committed:
+    """The result of `commit`.
 
     Attributes:
-        state: The job's state after the step. With `keep`, it is `active` unless a budget has stopped the job.
+        state: The job's state after the commit. With `keep`, it is `active` unless a budget has stopped the job.
         job_ids: The IDs of the enqueued jobs, in order. For a duplicate, this is the ID of the existing job.
     """
 
@@ -183,7 +183,7 @@ class WorkCalls(EnqueueCalls):
             result: The job's result, at most 256 KiB as JSON.
             checkpoint: A new checkpoint. By default, the previous checkpoint is kept.
             exit_chain: True skips the remaining steps of the job's chain.
-            agent_status: For an agent job, `continue` asks for another iteration and `hold` asks for approval.
+            agent_status: `continue` asks for another iteration, and `hold` asks for approval of an agent job.
             hold_reason: Tells the approver why the job is held.
             usage: The tokens and cost that were used since the last report.
             artifacts: Up to 100 files that belong to the result.
@@ -281,7 +281,7 @@ class WorkCalls(EnqueueCalls):
         )
         await self._connection.call(request, pb.ReleaseResponse)
 
-    async def step(
+    async def commit(
         self,
         job_id: str,
         *,
@@ -296,7 +296,7 @@ class WorkCalls(EnqueueCalls):
         hold_reason: str = "",
         limits: Sequence[LimitReport] = (),
         request_id: str | None = None,
-    ) -> Stepped:
+    ) -> Committed:
         """Atomically saves a checkpoint, reports usage and enqueues child jobs for a job that you leased with `fetch`.
 
         Args:
@@ -312,7 +312,7 @@ class WorkCalls(EnqueueCalls):
         jobs = [one._request for one in add]
         await self._check(jobs)
         if len(split(jobs)) > 1:
-            message = "a step can add at most 10,000 jobs or 15 MiB; split the jobs over several steps"
+            message = "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument", field="jobs")
         request = pb.StepRequest(
             job_id=job_id,
@@ -329,7 +329,7 @@ class WorkCalls(EnqueueCalls):
             request_id=request_id or new_request_id(),
         )
         answer = await self._connection.call(request, pb.StepResponse)
-        return Stepped(answer.state, list(answer.job_ids))
+        return Committed(answer.state, list(answer.job_ids))
 
     async def heartbeat(self, jobs: Mapping[str, Heartbeat], *, worker: WorkerFacts | None = None) -> dict[str, Lease]:
         """Renews the leases of jobs that you leased with `fetch`. A `Worker` does this automatically.

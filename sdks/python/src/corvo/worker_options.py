@@ -27,6 +27,7 @@ class WorkerEvent:
         acked: The server has stored the job's result. This happens at most once for each delivery.
         failed: The server has recorded a failed attempt.
         released: The job was released, snoozed or cancelled by this worker.
+        suspended: The job has left this worker to wait for a step.
         lease_lost: The job was cancelled, its lease expired or its time limit passed, so its handler was cancelled.
         ack_refused: The server rejected the result, because this worker no longer holds the lease.
         report_refused: A failure or a release could not be reported.
@@ -50,6 +51,7 @@ class WorkerEvent:
         "acked",
         "failed",
         "released",
+        "suspended",
         "lease_lost",
         "ack_refused",
         "report_refused",
@@ -66,12 +68,13 @@ class WorkerEvent:
     order: str | None = None
 
 
-_QUIET = frozenset({"started", "acked", "released"})
+_QUIET = frozenset({"started", "acked", "released", "suspended"})
 _EVENT_TEXTS = {
     "started": "{job} started",
     "acked": "{job} completed",
     "failed": "{job} failed",
     "released": "{job} was released",
+    "suspended": "{job} was suspended",
     "lease_lost": "This worker lost the lease of {job}, because the job was cancelled or the lease expired",
     "ack_refused": "The server rejected the result of {job}, because this worker no longer holds its lease",
     "report_refused": "Could not report the outcome of {job} to the server",

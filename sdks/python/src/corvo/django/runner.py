@@ -8,11 +8,11 @@ from typing import Any
 
 from django.utils import timezone
 
-from ..attempt import apply_on_error
+from ..failures import apply_on_error
 from ..delivery import SyncJob
 from ..errors import CorvoError
 from ..job import JobDefinition, OnError, job
-from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, text_of
+from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend, text_of
 from .backend import Backend, InvalidTask, Status, add_history, base, signals, update
 from .task_options import running_job
 
@@ -42,8 +42,8 @@ class TaskRunner:
         try:
             value = base.normalize_json(task.call(*context, *result.args, **result.kwargs))
         except BaseException as error:  # noqa: BLE001 - even `sys.exit` fails only this task
-            outcome = self._outcome_of(error)
-            _record(result, outcome, is_last_attempt=delivery.attempt >= delivery.max_attempts)
+            outcome = self._outcome_of(error, delivery._context.verdict)
+            _record(result, outcome, is_last_attempt=not delivery.attempts_left)
             signals.task_finished.send_robust(sender, task_result=result)  # here, receivers can use `sys.exc_info`
             return outcome
         update(result, status=Status.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
@@ -59,12 +59,12 @@ class TaskRunner:
         update(result, status=Status.RUNNING, worker_ids=[*earlier, self._worker_id])
         update(result, started_at=result.started_at or now, last_attempted_at=now)
 
-    def _outcome_of(self, error: BaseException) -> Outcome:
+    def _outcome_of(self, error: BaseException, verdict: Outcome | None) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
-        outcome: BaseException = error
+        outcome = error = verdict or error  # What the task's steps have decided takes precedence.
         if isinstance(error, Exception) and not isinstance(error, Outcome):
             outcome = apply_on_error(error, [self._on_error])
-        if isinstance(outcome, (Snooze, Release, Cancel)):
+        if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
             return outcome
         if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):
             error = outcome.error  # it differs if `on_error` itself has failed

@@ -1,0 +1,67 @@
+"""Turns the exception of a handler or a step into an outcome, and an outcome into the text that the server stores."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Sequence
+
+from .errors import StepFailed
+from .job import OnError
+from .outcome import Discard, Failed, Outcome, text_of
+
+TEXT_MAX = 64 * 1024
+"""The server truncates longer text."""
+
+
+def outcome_in(error: BaseException) -> Outcome | None:
+    """Returns a raised outcome, or the first outcome in an exception group that contains only outcomes."""
+    if not isinstance(error, ExceptionGroup):
+        return error if isinstance(error, Outcome) else None
+    outcomes = [outcome_in(one) for one in error.exceptions]
+    return outcomes[0] if all(outcomes) else None
+
+
+def _step_failure_in(error: Exception) -> StepFailed | None:
+    if isinstance(error, ExceptionGroup):
+        return next(filter(None, map(_step_failure_in, error.exceptions)), None)
+    return error if isinstance(error, StepFailed) else None
+
+
+def apply_on_error(error: Exception, rules: Sequence[OnError | None]) -> Outcome:
+    """Asks each `on_error` function for an outcome. If none has one, the attempt fails."""
+    if failure := _step_failure_in(error):  # Every retry would replay the same failure.
+        rules = [lambda _: Discard(str(failure))]
+    for rule in rules:
+        if rule is None:
+            continue
+        try:
+            outcome: object = rule(error)
+        except Outcome as raised:
+            outcome = raised
+        except Exception as mistake:  # noqa: BLE001 - the rule itself is wrong
+            return Failed(mistake)
+        if isinstance(outcome, Outcome):
+            outcome.__cause__ = outcome.__cause__ or error
+            return outcome
+        if outcome is not None:
+            wrong = TypeError(f"on_error must return an outcome or None, not {type(outcome).__name__}")
+            wrong.__cause__ = error
+            return Failed(wrong)
+    return Failed(error)
+
+
+def described(outcome: Outcome) -> tuple[str, str]:
+    """Returns the error message and the traceback to report."""
+    cause: BaseException | str | None = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
+    reason = text_of(getattr(outcome, "reason", "") or "")
+    if not isinstance(cause, BaseException):
+        return _sent(cause or reason or str(outcome)), getattr(outcome, "backtrace", "")
+    text = text_of(cause)
+    if not text or isinstance(cause, (KeyError, SystemExit)):  # "'name'" and "1" say little
+        text = "".join(traceback.format_exception_only(cause)).strip()
+    return _sent(reason or text), _sent("".join(traceback.format_exception(cause))[-TEXT_MAX:])
+
+
+def _sent(text: str) -> str:
+    """Truncates the text, and replaces lone surrogates, which protobuf cannot encode."""
+    return text[:TEXT_MAX].encode("utf-8", "replace").decode()

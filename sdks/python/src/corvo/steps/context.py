@@ -1,0 +1,129 @@
+"""Connects a handler's tasks and threads to its `Execution`, which is created only if the job uses steps or output."""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import threading
+from collections.abc import Coroutine, Sequence
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
+from corvo.v1.worker_pb2 import FetchBatchJob
+
+from ..errors import Interrupted
+from ..job import OnError
+from ..outcome import Outcome, Suspend
+from ..threads import post, running_loop
+from .execution import Execution
+from .host import StepHost
+
+if TYPE_CHECKING:
+    from ..delivery import LeaseState
+    from .step_run import StepRun
+
+T = TypeVar("T")
+current_job: ContextVar[StepContext | None] = ContextVar("corvo_job", default=None)
+current_step: ContextVar[StepRun | None] = ContextVar("corvo_step", default=None)
+_creation = threading.RLock()
+
+
+class StepContext:
+    """The way to one delivery's steps and output. Any thread may use it.
+
+    Attributes:
+        owner: The task of an `async def` handler or the thread ID of a `def` handler, while the handler runs.
+        on_error: The functions that turn an exception into an outcome.
+        is_closed: True when the attempt is over.
+    """
+
+    execution: Execution | None = None
+    owner: asyncio.Task[Any] | int | None = None
+    on_error: Sequence[OnError | None] = ()
+    _cancelled_task: asyncio.Task[Any] | None = None
+    is_closed = False
+    _has_streamed = False
+
+    def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:
+        self.host, self.job, self.lease = host, job, lease
+
+    def start(self) -> Execution:
+        """Returns the execution, and creates it on first use."""
+        with _creation:
+            self.execution = self.execution or Execution(self.host, self.job, self.lease, self._cancel_handler)
+            return self.execution
+
+    async def call(self, work: Coroutine[Any, Any, T], *, blocking: bool = False) -> T:
+        """Runs a coroutine on the execution's event loop. With `blocking`, this coroutine never suspends."""
+        here = running_loop()
+        if self.execution and here is self.execution.loop:
+            return await work
+        if self.is_closed or self.start().loop.is_closed():
+            work.close()
+            raise Interrupted
+        future = asyncio.run_coroutine_threadsafe(work, self.start().loop)
+        try:
+            return future.result() if blocking or not here else await asyncio.wrap_future(future)
+        except concurrent.futures.CancelledError:
+            raise Interrupted from None
+
+    @property
+    def verdict(self) -> Outcome | None:
+        """The attempt's outcome if the steps have decided it."""
+        return self.execution.verdict if self.execution else None
+
+    @property
+    def interruption(self) -> str | None:
+        """Why the steps have interrupted the handler, or None if they have not."""
+        if self.execution and self.verdict and self.execution.interrupted.is_set():
+            return "SUSPENDED" if isinstance(self.verdict, Suspend) else "STEP_FAILED"
+        return None
+
+    @property
+    def step(self) -> StepRun | None:
+        """The running step of this job from whose function the caller was called, if any."""
+        step = current_step.get()
+        return step if step and step._context is self and step._is_running else None
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the caller is repeating code that an earlier execution has already run."""
+        return not self.step and (self.execution.is_replaying if self.execution else bool(self.job.steps_cursor))
+
+    def emit(self, entries: Sequence[OutputEntry], step: StepRun | None = None) -> None:
+        """Adds entries to the job's output, under the given step or else the caller's."""
+        step = step or self.step
+        if self.is_closed or not entries or (not step and self.is_replaying):
+            return
+        if entries[0].kind != OUTPUT_KIND_LOG:
+            writer = step or self
+            # A replay does not repeat the text outside of steps, so readers must keep what they have of it.
+            entries[0].reset = not writer._has_streamed and bool(step or not self.job.steps_cursor)
+            writer._has_streamed = True
+        for entry in entries:
+            entry.step = step.name if step else ""
+        self.start().output.append(entries)
+
+    async def flush(self, *, blocking: bool = False) -> None:
+        """Sends the buffered output, if there is any."""
+        if self.execution and not (blocking and self.is_closed):
+            await self.call(self.execution.output.flush(), blocking=blocking)
+
+    def _cancel_handler(self) -> None:
+        """Cancels the handler's own task, because `gather` and `TaskGroup` can hide a cancelled child from it."""
+        if isinstance(self.owner, asyncio.Task) and not self.owner.cancelling():
+            self._cancelled_task = self.owner
+            self.owner.cancel()
+
+    def leave_handler(self) -> None:
+        """Lets the handler's task continue with the middleware as if the steps had not cancelled it."""
+        if self._cancelled_task:
+            self._cancelled_task.uncancel()
+        self.owner = self._cancelled_task = None
+
+    def close(self) -> None:
+        """Rejects the steps and output of tasks and threads that outlive the attempt."""
+        self.is_closed = True
+        if self.execution:
+            post(self.execution.loop, self.execution.close)

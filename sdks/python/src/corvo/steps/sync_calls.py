@@ -1,0 +1,103 @@
+"""The step methods for `def` handlers. They run the coroutines of `Steps`, which block instead of suspending."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime
+from typing import Any, Generic, Unpack, overload
+
+from ..conversions import Duration
+from ..job import JobDefinition
+from ..job_options import JobOptions
+from ..payload import MISSING
+from ..threads import run
+from .calls import Child, In, StepFunction, Steps, T
+from .context import StepContext
+from .results import Approval, Winner
+
+
+class _BlockingSteps(Steps):
+    _blocking = True
+
+    def __init__(self, context: StepContext) -> None:
+        self._context = context
+
+
+class SyncChild(Generic[T]):
+    """A child job that a `def` handler has enqueued. `id` is its job ID, and `name` is the name of its step."""
+
+    def __init__(self, child: Child[T]) -> None:
+        self.id, self.name, self._child = child.id, child.name, child
+
+    def result(self) -> T:
+        """Waits for the child and returns its result. Raises `StepFailed` if it is dead, cancelled or deleted."""
+        return run(self._child.result())
+
+
+class SyncSteps:
+    """Durable steps without `await`. The methods of `Job` with the same names describe the arguments and errors."""
+
+    __slots__ = ()
+    _context: StepContext
+
+    @property
+    def _steps(self) -> Steps:
+        return _BlockingSteps(self._context)
+
+    def step(self, name: str, function: StepFunction[T], *, returns: Any = MISSING, reserve_usd: float = 0) -> T:
+        """Runs a function on this thread and stores its result, or returns the stored result. See `Job.step`."""
+        return run(self._steps.step(name, function, returns=returns, reserve_usd=reserve_usd))
+
+    def sleep(self, name: str, duration: Duration) -> None:
+        """Waits for a duration, which counts from the first time that the job reached this step."""
+        run(self._steps.sleep(name, duration))
+
+    def sleep_until(self, name: str, time: datetime) -> None:
+        """Waits until a time, which must have a time zone. A time in the past does not wait."""
+        run(self._steps.sleep_until(name, time))
+
+    @overload
+    def wait_for(
+        self, name: str, returns: type[T], *, signal: str | None = None, timeout: Duration | None = None
+    ) -> T | None: ...
+    @overload
+    def wait_for(
+        self, name: str, returns: Any = ..., *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any: ...
+    def wait_for(
+        self, name: str, returns: Any = Any, *, signal: str | None = None, timeout: Duration | None = None
+    ) -> Any:
+        """Returns the value of the next signal, or None after the timeout. See `Job.wait_for`."""
+        return run(self._steps.wait_for(name, returns, signal=signal, timeout=timeout))
+
+    def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
+        """Asks a person, and returns the answer. See `Job.approval`."""
+        return run(self._steps.approval(name, question, timeout=timeout))
+
+    def start(
+        self, name: str, job: JobDefinition[In, T] | str, payload: In, *, detached: bool = False, **options: Unpack[JobOptions]
+    ) -> SyncChild[T]:
+        """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
+        return SyncChild(run(self._steps.start(name, job, payload, detached=detached, **options)))
+
+    def call(
+        self, name: str, job: JobDefinition[In, T] | str, payload: In, *, detached: bool = False, **options: Unpack[JobOptions]
+    ) -> T:
+        """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
+        return run(self._steps.call(name, job, payload, detached=detached, **options))
+
+    def call_all(
+        self, name: str, job: JobDefinition[In, T] | str, payloads: Iterable[In], *, detached: bool = False, **options: Unpack[JobOptions]
+    ) -> list[T]:
+        """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
+        return run(self._steps.call_all(name, job, payloads, detached=detached, **options))
+
+    def first(
+        self, name: str, *, children: Sequence[SyncChild[Any]] = (), signals: Sequence[str] = (), timeout: Duration | None = None
+    ) -> Winner:
+        """Waits for whichever happens first: a child finishes, a signal arrives or the time is up. See `Job.first`."""
+        return run(self._steps.first(name, children=[one._child for one in children], signals=signals, timeout=timeout))
+
+    def patched(self, name: str) -> bool:
+        """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
+        return run(self._steps.patched(name))
