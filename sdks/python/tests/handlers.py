@@ -102,3 +102,18 @@ def charges(end: str, job: corvo.SyncJob[str]) -> None:
     job.charge("tokens", 1.5)
     if end != "return":
         raise corvo.RateLimited("tokens", 30) if end == "429" else LookupError(end)
+
+
+@corvo.job("steps-in-process", process=True)
+def steps_in_process(_: None, job: corvo.SyncJob) -> None:
+    job.step("draft", lambda step: step.write("text"))
+    job.log(f"paid {job.wait_for('paid', int)}")
+
+
+steps_in_thread = corvo.job("steps-in-thread")(steps_in_process.handler)
+
+
+@corvo.job("async-steps-in-process", process=True)
+async def async_steps_in_process(_: None, job: corvo.Job) -> None:
+    await job.step("draft", lambda step: step.write("text"))
+    job.log(f"paid {await job.wait_for('paid', int)}")

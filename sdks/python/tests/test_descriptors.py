@@ -30,7 +30,7 @@ NOT_OFFERED = {
     "attempt": "identifies a lease for clients that have no fence",
     "trace_json": "the server does not store it",
     "exit_reason": "the server does not store it",
-    "stream_delta": "the server does not store it",
+    "stream_delta": "an older form of `job.write`",
 }
 LATER: Any = {
     "priority": "high",

@@ -48,3 +48,10 @@ async def test_the_flow_control_of_the_readme(corvo_server: DevServer) -> None:
         async with corvo.Worker(client, [names["summarize"]]):
             [job] = [one async for one in client.search.jobs(corvo.JobFilter(queue="summarize"))]
             assert (await client.finished(job.id)).result == "short"
+
+
+async def test_the_steps_of_the_readme(server: RealServer, tmp_path: Path) -> None:
+    [code] = re.findall(r"## Durable steps.*?```python\n(.*?)```", README.read_text(), re.DOTALL)
+    async with python(tmp_path, "-c", code, CORVO_SERVER=server.url) as program:
+        assert await program.exit_code() == 0
+        assert program.output == "On crows\n['de: On crows', 'fr: On crows']\n"

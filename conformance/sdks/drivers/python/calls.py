@@ -109,7 +109,18 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
 
     async def step(args: Args) -> Args:
         words = {**step_words(args), **fenced(args, "agentStatus", "holdReason")}
-        return view(await client(args).step(args["id"], **words))
+        return view(await client(args).commit(args["id"], **words))
+
+    async def signal_job(args: Args) -> None:
+        target = args["id"] if "id" in args else corvo.UniqueJob(args["queue"], args["uniqueKey"])
+        await client(args).signal(target, args["name"], **given(args, "value"))
+
+    async def steps(args: Args) -> Args:
+        return view(await client(args).steps(args["id"]))
+
+    async def output(args: Args) -> Args:
+        entries = client(args).output(args["id"], **given(args, "after", "follow"))
+        return {"entries": [view(entry) async for entry in entries]}
 
     async def put_schedule(args: Args) -> None:
         schedules = client(args).schedules
@@ -172,6 +183,9 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "release": release,
         "heartbeat": heartbeat,
         "step": step,
+        "signalJob": signal_job,
+        "steps": steps,
+        "output": output,
         "schedules.put": put_schedule,
         "search": search,
         "bulk": bulk,

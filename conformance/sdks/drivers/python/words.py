@@ -91,9 +91,43 @@ def usage(words: dict[str, Any] | None) -> corvo.Usage | None:
 
 
 def step_words(words: dict[str, Any]) -> dict[str, Any]:
-    """Arguments of `step`, of a client and of a job."""
+    """Arguments of `commit`, of a client and of a job."""
     found = {name: words[name] for name in ("checkpoint", "result", "keep") if name in words}
     return {**found, "add": [new_job(one) for one in words.get("jobs", [])], "usage": usage(words.get("usage"))}
+
+
+def outcome(words: dict[str, Any]) -> Any:
+    """What the handler returns, or raises."""
+    ((kind, value),) = words.items()
+    if kind == "return":
+        return value
+    if kind == "throw":
+        raise RuntimeError(value)
+    if kind == "crash":
+        raise SystemExit(value)
+    given = keywords(value)
+    if "usage" in given:
+        given["usage"] = usage(value["usage"])
+    match kind:
+        case "retry":
+            return corvo.Retry(given.get("after"), value.get("cause", ""))
+        case "snooze":
+            return corvo.Snooze(**given)
+        case "discard":
+            return corvo.Discard(value.get("cause", ""))
+        case "cancel":
+            return corvo.Cancel(**given)
+        case "release":
+            return corvo.Release(**given)
+        case "rateLimited":
+            return corvo.RateLimited(**given)
+        case "continue":
+            return corvo.Continue(**given)
+        case "hold":
+            return corvo.Hold(**given)
+        case "done":
+            return corvo.Done(**given)
+    raise NotImplementedError(f"outcome {kind}")
 
 
 def job_filter(words: dict[str, Any]) -> JobFilter:

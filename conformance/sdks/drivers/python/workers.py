@@ -9,7 +9,8 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from words import delivery, error_words, keywords, step_words, usage, view
+from step_programs import Interpreter
+from words import delivery, error_words, keywords, outcome, step_words, usage, view
 
 import corvo
 
@@ -43,40 +44,6 @@ def block_while_there(file: Path) -> None:
         time.sleep(0.01)
 
 
-def outcome(words: Args) -> Any:
-    """What the handler returns, or raises."""
-    ((kind, value),) = words.items()
-    if kind == "return":
-        return value
-    if kind == "throw":
-        raise RuntimeError(value)
-    if kind == "crash":
-        raise SystemExit(value)
-    given = keywords(value)
-    if "usage" in given:
-        given["usage"] = usage(value["usage"])
-    match kind:
-        case "retry":
-            return corvo.Retry(given.get("after"), value.get("cause", ""))
-        case "snooze":
-            return corvo.Snooze(**given)
-        case "discard":
-            return corvo.Discard(value.get("cause", ""))
-        case "cancel":
-            return corvo.Cancel(**given)
-        case "release":
-            return corvo.Release(**given)
-        case "rateLimited":
-            return corvo.RateLimited(**given)
-        case "continue":
-            return corvo.Continue(**given)
-        case "hold":
-            return corvo.Hold(**given)
-        case "done":
-            return corvo.Done(**given)
-    raise NotImplementedError(f"outcome {kind}")
-
-
 def verbs(
     clients: dict[str, corvo.Client],
     say: Say,
@@ -89,23 +56,35 @@ def verbs(
     numbers = count(1)
 
     def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
-        given = keywords({name: value for name, value in words.items() if name not in ("queue", "echo", "schedules")})
+        own = ("queue", "echo", "program", "schedules")
+        given = keywords({name: value for name, value in words.items() if name not in own})
         given["schedule"] = [
             corvo.Cron(one["cron"], one.get("payload", {}), name=one.get("name", ""))
             for one in words.get("schedules", [])
         ]
 
+        def report(event: Args) -> None:
+            say({**event, "worker": worker})
+
+        def announce(job: corvo.Job[Any], /, **event: Any) -> str:
+            name = str(next(numbers))
+            runs[name] = Run(job)
+            runs.pop(str(int(name) - RUNS_KEPT), None)
+            report({**event, "run": name})
+            return name
+
+        async def serve(name: str) -> Any:
+            return await runs[name].serve(lambda reason: report({"event": "cancelled", "run": name, "reason": reason}))
+
         @corvo.job(words["queue"], **given)
         async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
-            name = str(next(numbers))
-            runs[name] = run = Run(job)
-            runs.pop(str(int(name) - RUNS_KEPT), None)
-            say({"event": "started", "worker": worker, "run": name, "job": delivery(job)})
+            name = announce(job, event="started", job=delivery(job))
+            if "program" in words:
+                interpreter = Interpreter(job, report, lambda label: serve(announce(job, event="waiting", label=label)))
+                return await interpreter.run(words["program"])
             if words.get("echo") and not payload.get("wait"):
                 return payload
-            return await run.serve(
-                lambda reason: say({"event": "cancelled", "worker": worker, "run": name, "reason": reason})
-            )
+            return await serve(name)
 
         return handle
 
@@ -164,7 +143,7 @@ def verbs(
     async def step(args: Args) -> Args:
         if "run" not in args:
             return await step_of_client(args)
-        return view(await runs[args["run"]].job.step(**step_words(args)))
+        return view(await runs[args["run"]].job.commit(**step_words(args)))
 
     return {
         "work": work,

@@ -20,7 +20,6 @@ from .errors import (
     CallTimeoutError as CallTimeoutError,
     CorvoError as CorvoError,
     Interrupted as Interrupted,
-    StepFailed as StepFailed,
     InvalidRequestError as InvalidRequestError,
     JobCancelledError as JobCancelledError,
     JobFailedError as JobFailedError,
@@ -32,6 +31,7 @@ from .errors import (
     QuotaExceededError as QuotaExceededError,
     RequestIdReusedError as RequestIdReusedError,
     StaleFenceError as StaleFenceError,
+    StepFailed as StepFailed,
     UnauthenticatedError as UnauthenticatedError,
     UnavailableError as UnavailableError,
     WrongStateError as WrongStateError,
@@ -67,20 +67,27 @@ from .outcome import (
     Usage as Usage,
 )
 from .servers import Tls as Tls
-from .step_calls import JobSteps as JobSteps, OutputEntry as OutputEntry, Signalled as Signalled, StepInfo as StepInfo, UniqueJob as UniqueJob, UnreadSignal as UnreadSignal
+from .step_calls import (
+    JobSteps as JobSteps,
+    OutputEntry as OutputEntry,
+    Signalled as Signalled,
+    StepInfo as StepInfo,
+    UniqueJob as UniqueJob,
+    UnreadSignal as UnreadSignal,
+)
 from .steps.calls import Child as Child
-from .steps.sync_calls import SyncChild as SyncChild
 from .steps.log_handler import LogHandler as LogHandler
 from .steps.results import Approval as Approval, Winner as Winner
 from .steps.step_run import StepRun as StepRun
+from .steps.sync_calls import SyncChild as SyncChild
 from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
 from .types_gen import *
 from .work_calls import (
     Acked as Acked,
+    Committed as Committed,
     FailedAttempt as FailedAttempt,
     Heartbeat as Heartbeat,
     Lease as Lease,
-    Committed as Committed,
     WorkerFacts as WorkerFacts,
 )
 from .worker import Worker as Worker

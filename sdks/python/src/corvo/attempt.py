@@ -6,14 +6,14 @@ import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext, suppress
-from typing import Any
 from functools import partial
+from typing import Any
 
 from .delivery import Job, SyncJob
 from .errors import JobCancelledError
-from .job import JobDefinition, OnError
-from .outcome import Done, Failed, Outcome, text_of
 from .failures import apply_on_error, outcome_in
+from .job import JobDefinition, OnError
+from .outcome import Done, Failed, Outcome
 from .steps.context import current_job
 from .trace import in_trace
 
@@ -114,5 +114,3 @@ async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], 
 
 def _wrapped(middleware: Middleware, job: Job[Any, Any], step: Next) -> Next:
     return lambda: middleware(job, step)
-
-

@@ -21,8 +21,6 @@ from .delivery import Job, LeaseState
 from .errors import CorvoError, JobCancelledError
 from .exits import contain_exits
 from .failures import apply_on_error
-from .steps.context import StepContext
-from .steps.host import StepHost
 from .flow import encode_reports
 from .frames import FrameLoop
 from .heartbeats import Held
@@ -33,6 +31,8 @@ from .process import Processes
 from .queue_order import QueueOrder
 from .reports import Unstarted, report
 from .servers import Servers
+from .steps.context import StepContext
+from .steps.host import StepHost
 from .threads import Threads, keep, post, run, until
 from .worker_options import WorkerEvent, WorkerOptions
 

@@ -10,19 +10,19 @@ from typing import Any, Generic, Literal, get_args
 from typing_extensions import TypeVar
 
 from .connection import Connection
+from .conversions import one_of
 from .errors import Interrupted, JobCancelledError, NotFoundError, StaleFenceError, WrongStateError
 from .fetched_job import FetchedJob
 from .flow import COST_MAX, LimitReport, units
 from .job import NewJob
 from .outcome import Outcome, RateLimited, Usage
 from .payload import MISSING
-from .conversions import one_of
 from .steps.calls import Steps
-from .steps.sync_calls import SyncSteps
 from .steps.context import StepContext
 from .steps.output import LogLevel, data_entry, log_entry, text_entries
+from .steps.sync_calls import SyncSteps
 from .threads import run
-from .work_calls import Heartbeat, Committed, WorkCalls
+from .work_calls import Committed, Heartbeat, WorkCalls
 
 In = TypeVar("In", default=Any)
 State = TypeVar("State", default=Any)
@@ -59,9 +59,7 @@ class _Held(FetchedJob[In], Generic[In, State]):
 
     __slots__ = ("_context", "_lease_state", "connection", "state")
 
-    def __init__(
-        self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State
-    ) -> None:
+    def __init__(self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State) -> None:
         super().__init__(context.job, read)
         self.state = state
         self.connection = connection
@@ -263,7 +261,7 @@ class Job(_Held[In, State], Steps):
             keep: True keeps the job running. Otherwise the call completes the job, and the handler's return value is
                 ignored. You cannot combine it with `result`, `exit_chain` or `agent_status`.
             exit_chain: True skips the remaining steps of the job's chain.
-            agent_status: `continue` asks for another iteration, and `hold` asks for approval of an agent job.
+            agent_status: `continue` asks for another iteration, and `hold` asks for approval.
             hold_reason: Tells the approver why the job is held, in at most 4 KiB.
         """
         end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}

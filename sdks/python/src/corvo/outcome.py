@@ -165,7 +165,7 @@ class Continue(Outcome):
 
 
 class Hold(Outcome):
-    """Holds an agent job until a person approves, rejects or revises it.
+    """Holds the job until a person approves, rejects or revises it.
 
     Args:
         reason: Tells the approver why the job is held.

@@ -22,19 +22,19 @@ from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, Outpu
 from corvo.v1.worker_pb2 import FetchBatchJob, StepResponse
 
 from .attempt import AroundJob, attempt, call_handler
-from .failures import described
-from .features import Features
-from .steps.context import StepContext
-from .steps.host import StepHost
-from .steps.records import RecordCache
 from .connection import Connection
 from .delivery import Job, LeaseState, SyncJob
 from .errors import CorvoError, JobCancelledError
+from .failures import described
+from .features import Features
 from .http1 import Metadata
 from .job import JobDefinition, OnError
 from .outcome import Failed, Outcome, Release
 from .process_group import kill_group, lead_group, reap_group
 from .signals import accept_signals, handling, held_back
+from .steps.context import StepContext
+from .steps.host import StepHost
+from .steps.records import RecordCache
 from .threads import run, running_loop
 from .wire import Wire
 
@@ -243,7 +243,13 @@ def _do_jobs(pipe: Pipe, lease_state: LeaseState) -> None:
 
 
 async def _attempt(
-    definition: JobDefinition[Any, Any], message: FetchBatchJob, connection: Connection, lease_state: LeaseState, cache: RecordCache, around: AroundJob | None, on_error: OnError | None
+    definition: JobDefinition[Any, Any],
+    message: FetchBatchJob,
+    connection: Connection,
+    lease_state: LeaseState,
+    cache: RecordCache,
+    around: AroundJob | None,
+    on_error: OnError | None,
 ) -> Outcome:
     with closing(StepHost(connection, running_loop(), cache)) as host:
         job: Job[Any, Any] = Job(StepContext(host, message, lease_state), definition.payload.decode, connection, None)

@@ -8,10 +8,10 @@ from typing import Any, Literal
 
 from corvo.v1.step_pb2 import StepUpdate, Suspension
 
-from .failures import described
 from .client import Client
 from .delivery import Job
 from .errors import CorvoError, is_lease_lost
+from .failures import described
 from .flow import encode_reports
 from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
 from .payload import MISSING

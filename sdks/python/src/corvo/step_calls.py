@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 from corvo.v1 import output_pb2, step_pb2
 
-from .connection import Calls
+from .connection import Calls, fill
 from .conversions import enum_word
 from .errors import CorvoError, is_temporary
 from .job import JobDefinition
@@ -108,7 +108,7 @@ class OutputEntry:
         data: The value, the progress, or the fields of a log line.
         level: The level of a log line: `debug`, `info`, `warn` or `error`.
         reset: True if you should discard the text and data that the same step wrote before, because it has restarted.
-        state: The job's final state, for the kind `end`.
+        state: The job's final state or `deleted`, for the kind `end`.
     """
 
     seq: int
@@ -143,9 +143,9 @@ class StepCalls(Calls):
         """
         request = step_pb2.SignalJobRequest(name=name, value_json=json_text(value, "value"))
         if isinstance(job, UniqueJob):
-            request.queue, request.unique_key = queue_of(job.queue), job.unique_key
+            fill(request, queue=queue_of(job.queue), unique_key=job.unique_key)
         else:
-            request.job_id = job
+            fill(request, job_id=job)
         response = await self._change(request, step_pb2.SignalJobResponse, request_id)
         return Signalled(response.job_id, response.step or None)
 

@@ -7,9 +7,9 @@ The pytest fixture `corvo_server` starts a real server with a clock that the tes
 from __future__ import annotations
 
 import asyncio
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
 from copy import copy
-from collections.abc import Mapping, AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Self, TypeVar
@@ -21,7 +21,7 @@ from corvo.v1 import output_pb2, step_pb2, worker_pb2 as pb
 
 from .attempt import AroundJob, Middleware, attempt, call_handler
 from .client import Client
-from .connection import Connection
+from .connection import Connection, fill
 from .conversions import millis
 from .delivery import Job, LeaseState
 from .dev_server import DevServer
@@ -31,13 +31,13 @@ from .http1 import Metadata
 from .job import JobDefinition, OnError
 from .job_options import DEFAULT_BACKOFF, flow_of
 from .outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
+from .payload import MISSING, optional_json, parsed
 from .requests import decode_usage
 from .step_calls import OutputEntry, StepInfo, decode_entry, decode_step
 from .steps.context import StepContext
 from .steps.host import StepHost
 from .steps.in_memory import InMemorySteps
 from .steps.results import Approval
-from .payload import MISSING, optional_json, parsed
 from .sync_client import SyncClient
 from .threads import run
 from .types_gen import Artifact
@@ -86,7 +86,9 @@ class _Recording:
             pb.EnqueueBatchRequest: self._enqueue_batch,
             pb.StepRequest: self._commit,
             pb.HeartbeatRequest: self._heartbeat,
-            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow", "time_limit", "steps", "output"]),
+            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(
+                features=["flow", "time_limit", "steps", "output"]
+            ),
         }
 
     async def unary(
@@ -328,7 +330,13 @@ async def work(
         agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
     )
     store = InMemorySteps(
-        message, wire._add, wire._charge, steps=steps or {}, signals=signals or {}, answers=answers or {}, children=children or {}
+        message,
+        wire._add,
+        wire._charge,
+        steps=steps or {},
+        signals=signals or {},
+        answers=answers or {},
+        children=children or {},
     )
     wire.methods[step_pb2.WriteStepsRequest] = store.write_steps
     wire.methods[step_pb2.ListStepsRequest] = store.list_steps
@@ -341,9 +349,9 @@ async def work(
             outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
             if not (isinstance(outcome, Suspend) and store.resume(outcome)):
                 return _worked(job, held, outcome, wire.record, store)
-            message.fence += 1
+            fill(message, fence=message.fence + 1)
             if wire.record.checkpoints:
-                message.checkpoint_json = optional_json(wire.record.checkpoints[-1], "checkpoint")
+                fill(message, checkpoint_json=optional_json(wire.record.checkpoints[-1], "checkpoint"))
 
 
 def _worked(

@@ -90,7 +90,9 @@ class _HttpWire:
         if len(body) > MESSAGE_BYTES_MAX:
             message = f"the request has {len(body)} bytes, and the limit is {MESSAGE_BYTES_MAX}"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument")
-        idle_timeout = _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) or path in _LEASE_METHODS else math.inf
+        idle_timeout = (
+            _IDLE_TIMEOUT_S + wait if path.startswith(_WORKER_SERVICE) or path in _LEASE_METHODS else math.inf
+        )
         policy = WaitPolicy(self._waiter, time.monotonic() + timeout, idle_timeout)
         endpoint, timed_out = servers.current(), False
         if watch := None if wait else servers.watch(endpoint.url):

@@ -183,7 +183,7 @@ class WorkCalls(EnqueueCalls):
             result: The job's result, at most 256 KiB as JSON.
             checkpoint: A new checkpoint. By default, the previous checkpoint is kept.
             exit_chain: True skips the remaining steps of the job's chain.
-            agent_status: `continue` asks for another iteration, and `hold` asks for approval of an agent job.
+            agent_status: `continue` asks for another iteration, and `hold` asks for approval.
             hold_reason: Tells the approver why the job is held.
             usage: The tokens and cost that were used since the last report.
             artifacts: Up to 100 files that belong to the result.

@@ -8,9 +8,9 @@ from typing import Any
 
 from django.utils import timezone
 
-from ..failures import apply_on_error
 from ..delivery import SyncJob
 from ..errors import CorvoError
+from ..failures import apply_on_error
 from ..job import JobDefinition, OnError, job
 from ..outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend, text_of
 from .backend import Backend, InvalidTask, Status, add_history, base, signals, update

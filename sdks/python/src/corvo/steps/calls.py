@@ -13,6 +13,7 @@ from typing_extensions import TypeVar
 
 from corvo.v1 import step_pb2 as pb
 
+from ..connection import fill
 from ..conversions import Duration, items, millis, moment, short
 from ..errors import Interrupted, StepFailed
 from ..job import JobDefinition
@@ -45,7 +46,7 @@ class Child(Generic[T]):
         """Waits for the child and returns its result. Raises `StepFailed` if it is dead, cancelled or deleted."""
         execution = await self._steps._enter(self.name)
         [record] = await self._steps._on_loop(execution.join([self.name]))
-        return await self._steps._value(record, self._codec)
+        return await self._steps._decode(record, self._codec)
 
 
 class Steps:
@@ -91,7 +92,7 @@ class Steps:
             codec = codec_for(return_type(function) if returns is MISSING else returns)
         task = None if self._blocking else asyncio.current_task()
         record = await self._on_loop(execution.begin_run(name, reserve_usd, task))
-        return await self._value(record or await self._run(execution, name, function, codec), codec)
+        return await self._decode(record or await self._run(execution, name, function, codec), codec)
 
     async def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, which counts from the first time that the job reached this step."""
@@ -124,7 +125,7 @@ class Steps:
         with _naming(name):
             codec = codec_for(returns)
         record = await self._wait(name, timeout, signals=[name if signal is None else signal])
-        return None if record.trigger == pb.WAIT_TRIGGER_TIMEOUT else await self._value(record, codec)
+        return None if record.trigger == pb.WAIT_TRIGGER_TIMEOUT else await self._decode(record, codec)
 
     async def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
         """Asks a person, who answers in the dashboard or with `approve` or `reject`. The job continues either way.
@@ -188,7 +189,7 @@ class Steps:
         writes = [_child(f"{name}/{at}", job, payload, detached, options) for at, payload in enumerate(payloads)]
         await self._on_loop(execution.open(writes))
         records = await self._on_loop(execution.join([write.name for write in writes]))
-        return [await self._value(record, _result_codec(job)) for record in records]
+        return [await self._decode(record, _result_codec(job)) for record in records]
 
     async def first(
         self,
@@ -215,7 +216,7 @@ class Steps:
         record = await self._wait(name, timeout, steps=list(codecs), signals=signals)
         if record.trigger == pb.WAIT_TRIGGER_STEP:
             [won] = await self._on_loop(self._context.start().join([record.trigger_name]))
-            return Winner("child", won.name, await self._value(won, codecs.get(won.name) or codec_for(Any)))
+            return Winner("child", won.name, await self._decode(won, codecs.get(won.name) or codec_for(Any)))
         if record.trigger == pb.WAIT_TRIGGER_SIGNAL:
             return Winner("signal", record.trigger_name, parsed(record.result_json))
         return Winner("timeout")
@@ -223,7 +224,7 @@ class Steps:
     async def patched(self, name: str) -> bool:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
         execution = await self._enter(name)
-        return bool(await self._value(await self._on_loop(execution.patched(name)), codec_for(bool)))
+        return bool(await self._decode(await self._on_loop(execution.patched(name)), codec_for(bool)))
 
     async def _enter(self, name: str) -> Execution:
         """Checks that the caller may use a step with this name."""
@@ -257,7 +258,7 @@ class Steps:
         if isinstance(result, Outcome):
             return await self._on_loop(execution.fail_run(name, step._report, result))
         try:
-            step._report.result_json = codec.encode(result)
+            fill(step._report, result_json=codec.encode(result))
             codec.decode(step._report.result_json)
         except Exception as error:  # noqa: BLE001 - a serializer can raise anything, and a retry would do so again
             verdict = step_error("INVALID_JSON", name, f"returned a value that cannot be stored: {error}")
@@ -271,12 +272,12 @@ class Steps:
             wait = pb.StepWait(**fields)
             if timeout is not None:  # A duration that is computed from the clock can be negative in a replay.
                 length = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
-                wait.timeout_ms = millis("the duration", max(length, 0))
+                fill(wait, timeout_ms=millis("the duration", max(length, 0)))
         await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)]))
         [record] = await self._on_loop(execution.join([name]))
         return _completed(record)
 
-    async def _value(self, record: pb.StepRecord, codec: Codec[T]) -> T:
+    async def _decode(self, record: pb.StepRecord, codec: Codec[T]) -> T:
         text = _completed(record).result_json or "null"
         try:
             return codec.decode(text)

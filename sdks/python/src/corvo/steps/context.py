@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
 
+from ..connection import fill
 from ..errors import Interrupted
 from ..job import OnError
 from ..outcome import Outcome, Suspend
@@ -99,10 +100,10 @@ class StepContext:
         if entries[0].kind != OUTPUT_KIND_LOG:
             writer = step or self
             # A replay does not repeat the text outside of steps, so readers must keep what they have of it.
-            entries[0].reset = not writer._has_streamed and bool(step or not self.job.steps_cursor)
+            fill(entries[0], reset=not writer._has_streamed and bool(step or not self.job.steps_cursor))
             writer._has_streamed = True
         for entry in entries:
-            entry.step = step.name if step else ""
+            fill(entry, step=step.name if step else "")
         self.start().output.append(entries)
 
     async def flush(self, *, blocking: bool = False) -> None:

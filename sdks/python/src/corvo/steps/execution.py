@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
+from ..connection import fill
 from ..conversions import enum_word
 from ..errors import CorvoError, Interrupted, JobCancelledError, is_lease_lost
 from ..outcome import Continue, Discard, Done, Failed, Outcome, Retry, Snooze, Suspend
@@ -123,7 +124,7 @@ class Execution:
         if (is_last or isinstance(outcome, Discard)) and not (self._lease.cancelled or self._is_aborted):
             return await self.complete_run(name, run)
         await self.abandon_run(name, run, outcome)
-        await self.halt(outcome)
+        return await self.halt(outcome)
 
     async def abandon_run(self, name: str, run: pb.StepOutcome, verdict: Outcome | None = None) -> None:
         """Leaves a step unfinished, and reports what its function has spent."""
@@ -144,9 +145,11 @@ class Execution:
     async def open(self, writes: Sequence[pb.StepWrite]) -> list[pb.StepRecord]:
         """Starts the waits or child jobs that are not recorded yet, and returns the records of all of them."""
         kinds = (pb.STEP_KIND_CALL if write.HasField("call") else pb.STEP_KIND_WAIT for write in writes)
-        new = [write for write, kind in zip(writes, kinds, strict=True) if not (await self._claim(write.name, kind)).name]
+        new = [
+            write for write, kind in zip(writes, kinds, strict=True) if not (await self._claim(write.name, kind)).name
+        ]
         for write in new:
-            write.after_version = self._journal.records.version
+            fill(write, after_version=self._journal.records.version)
         for name, confirmation in [(write.name, self._journal.submit(write)) for write in new]:
             await self._confirmed(name, confirmation)
         return [self._journal.records.get(write.name) for write in writes]

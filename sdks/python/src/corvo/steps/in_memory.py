@@ -10,6 +10,7 @@ from typing import Any
 from corvo.v1 import output_pb2, step_pb2 as pb
 from corvo.v1.worker_pb2 import EnqueueRequest, FetchBatchJob, FrameError, UsageReport
 
+from ..connection import fill
 from ..outcome import Suspend
 from ..payload import json_text
 from ..requests import PAYLOAD_BYTES_DEFAULT
@@ -46,7 +47,7 @@ class InMemorySteps:
         self.output: list[output_pb2.OutputEntry] = []
         for name, value in steps.items():
             self._finish_with(name, value, kind=pb.STEP_KIND_RUN)
-        job.attempts_before = 0
+        fill(job, attempts_before=0)
 
     def write_steps(self, request: pb.WriteStepsRequest) -> pb.WriteStepsResponse:
         """Records steps, and grants every reservation."""
@@ -66,7 +67,7 @@ class InMemorySteps:
     def append_output(self, request: output_pb2.AppendOutputRequest) -> output_pb2.AppendOutputResponse:
         """Numbers and keeps the entries."""
         for entry in request.chunks[0].entries:
-            entry.seq, entry.attempt = len(self.output) + 1, self._job.attempt
+            fill(entry, seq=len(self.output) + 1, attempt=self._job.attempt)
             self.output.append(entry)
         return output_pb2.AppendOutputResponse(results=[output_pb2.OutputChunkResult()])
 
@@ -114,7 +115,7 @@ class InMemorySteps:
         else:
             usage = next((one for one in (run.usage, write.settle) if one.ByteSize()), None)
             self._change(name, kind=pb.STEP_KIND_RUN, usage=usage)
-            self.records[name].reserved_usd = write.reserve_usd
+            fill(self.records[name], reserved_usd=write.reserve_usd)
             if usage:
                 self._charge(usage)
             if write.HasField("run"):
@@ -144,7 +145,7 @@ class InMemorySteps:
         state = pb.STEP_STATE_FAILED if fields.get("error") else pb.STEP_STATE_COMPLETED
         self._change(name, state=state, finished_version=len(self._changes) + 1, **fields)
         self.records[name].finished_at.FromMilliseconds(self._now_ms)
-        self._job.attempts_before = self._job.attempt - 1
+        fill(self._job, attempts_before=self._job.attempt - 1)
 
     def _change(self, name: str, **fields: Any) -> None:
         if name not in self.records:
@@ -152,7 +153,7 @@ class InMemorySteps:
             self.records[name].started_at.FromMilliseconds(self._now_ms)
         self.records[name].MergeFrom(pb.StepRecord(**fields))
         self._changes.append(self.records[name])
-        self._job.steps_cursor = str(len(self._changes))
+        fill(self._job, steps_cursor=str(len(self._changes)))
 
     def _since(self, cursor: str) -> dict[str, Any]:
         changed = self._changes[int(cursor or 0) :]

@@ -13,6 +13,7 @@ from typing import Any, Literal
 
 from corvo.v1 import output_pb2 as pb
 
+from ..connection import fill
 from ..errors import CorvoError, is_lease_lost
 from ..outcome import text_of
 from ..payload import json_text
@@ -124,7 +125,7 @@ class Output:
             self._size -= sum(one.size for one in batch)
         chunk = pb.OutputChunk(job_id=self._job_id, fence=self._fence, offset=self._offset)
         for one in batch:
-            one.entry.text = "".join(one.texts)
+            fill(one.entry, text="".join(one.texts))
             chunk.entries.append(one.entry)
         try:
             await self._host.chunks.send(chunk, len(batch))

@@ -10,6 +10,8 @@ from typing import Any
 
 from corvo.v1 import step_pb2 as pb
 
+from ..connection import fill
+from ..errors import JobCancelledError
 from ..failures import apply_on_error, described, outcome_in
 from ..outcome import Failed, Outcome, Usage
 from ..requests import usage_report
@@ -62,6 +64,8 @@ class StepRun:
                 if blocking:
                     raise TypeError(f'step "{self.name}" has an async function, so its handler must be `async def`')
                 result = await result
+        except JobCancelledError as error:  # `on_error` must not override a cancellation.
+            result = Failed(error)
         except Exception as error:  # noqa: BLE001 - whatever the function raises fails the step
             result = outcome_in(error) or apply_on_error(error, self._context.on_error)
         except (asyncio.CancelledError, KeyboardInterrupt, GeneratorExit):
@@ -71,9 +75,9 @@ class StepRun:
         finally:
             self._is_running = False
         current_step.reset(token)
-        self._report.duration_ms = round((time.monotonic() - started_at) * 1000)
+        fill(self._report, duration_ms=round((time.monotonic() - started_at) * 1000))
         if isinstance(result, Outcome):
-            self._report.error = described(result)[0] or "the step failed"
+            fill(self._report, error=described(result)[0] or "the step failed")
         return result
 
 

@@ -75,25 +75,48 @@ class SyncSteps:
         return run(self._steps.approval(name, question, timeout=timeout))
 
     def start(
-        self, name: str, job: JobDefinition[In, T] | str, payload: In, *, detached: bool = False, **options: Unpack[JobOptions]
+        self,
+        name: str,
+        job: JobDefinition[In, T] | str,
+        payload: In,
+        *,
+        detached: bool = False,
+        **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
         return SyncChild(run(self._steps.start(name, job, payload, detached=detached, **options)))
 
     def call(
-        self, name: str, job: JobDefinition[In, T] | str, payload: In, *, detached: bool = False, **options: Unpack[JobOptions]
+        self,
+        name: str,
+        job: JobDefinition[In, T] | str,
+        payload: In,
+        *,
+        detached: bool = False,
+        **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
         return run(self._steps.call(name, job, payload, detached=detached, **options))
 
     def call_all(
-        self, name: str, job: JobDefinition[In, T] | str, payloads: Iterable[In], *, detached: bool = False, **options: Unpack[JobOptions]
+        self,
+        name: str,
+        job: JobDefinition[In, T] | str,
+        payloads: Iterable[In],
+        *,
+        detached: bool = False,
+        **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
         return run(self._steps.call_all(name, job, payloads, detached=detached, **options))
 
     def first(
-        self, name: str, *, children: Sequence[SyncChild[Any]] = (), signals: Sequence[str] = (), timeout: Duration | None = None
+        self,
+        name: str,
+        *,
+        children: Sequence[SyncChild[Any]] = (),
+        signals: Sequence[str] = (),
+        timeout: Duration | None = None,
     ) -> Winner:
         """Waits for whichever happens first: a child finishes, a signal arrives or the time is up. See `Job.first`."""
         return run(self._steps.first(name, children=[one._child for one in children], signals=signals, timeout=timeout))

@@ -1,0 +1,145 @@
+"""Durable steps in real workers. The conformance cases cover what all SDKs share, with `async def` handlers."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from typing import Any
+
+import handlers
+import pytest
+
+import corvo
+from corvo.errors import error_of, unavailable
+from corvo.v1 import step_pb2
+
+
+@pytest.fixture
+def requests(client: corvo.Client, monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
+    """Counts the client's requests by method."""
+    counts: Counter[str] = Counter()
+    unary = client._connection.wire.unary
+
+    def counted(path: str, *rest: Any) -> Any:
+        counts[path.rpartition("/")[2]] += 1
+        return unary(path, *rest)
+
+    monkeypatch.setattr(client._connection.wire, "unary", counted)
+    return counts
+
+
+@pytest.mark.parametrize(
+    "definition", [handlers.steps_in_thread, handlers.steps_in_process, handlers.async_steps_in_process]
+)
+async def test_every_kind_of_handler_has_steps(client: corvo.Client, definition: Any) -> None:
+    async def middleware(job: corvo.Job, call_next: Any) -> Any:
+        job.log("starting")
+        return await call_next()
+
+    suspended = asyncio.Event()
+    worker = corvo.Worker(client, [definition], on_event=lambda event: event.type == "suspended" and suspended.set())
+    async with asyncio.timeout(80), worker.use(middleware):
+        added = await client.enqueue(definition, None, unique_key="order")
+        await suspended.wait()
+        assert await client.signal(corvo.UniqueJob(definition, "order"), "paid", 7) == corvo.Signalled(added.id, "paid")
+        entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
+    assert entries == [(None, "starting"), ("draft", "text"), (None, "paid 7"), (None, "completed")]
+    assert [(one.name, one.result) for one in (await client.steps(added.id)).steps] == [("draft", None), ("paid", 7)]
+
+
+async def test_jobs_share_requests_and_reuse_cached_records(
+    client: corvo.Client, queue: str, requests: Counter[str]
+) -> None:
+    together = asyncio.Barrier(20)
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> Any:
+        place = await job.step("together", together.wait)
+        return place if job.releases else corvo.Release()
+
+    async with corvo.Worker(client, [handler], concurrency=20):
+        assert sum(await asyncio.gather(*(client.call(handler, None, timeout=60) for _ in range(20)))) == 190
+    assert 1 <= requests["WriteSteps"] <= 3
+    assert requests["ListSteps"] == requests["AppendOutput"] == 0
+
+
+async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    faults = [unavailable("away"), *[error_of("full", reason="MEMORY_FULL", code="resource_exhausted")] * 2]
+    unary, together = client._connection.wire.unary, asyncio.Barrier(3)
+
+    async def faulty(path: str, request: Any, *rest: Any) -> Any:
+        if isinstance(request, step_pb2.WriteStepsRequest):
+            if any(update.steps[0].name == "bad" for update in request.updates):
+                raise error_of("too large for a proxy", reason="TOO_LARGE", code="invalid_argument")
+            if faults:
+                raise faults.pop()
+        return await unary(path, request, *rest)
+
+    @corvo.job(queue)
+    async def handler(name: str, job: corvo.Job) -> None:
+        await job.step(name, together.wait)
+
+    monkeypatch.setattr(client._connection.wire, "unary", faulty)
+    added = await client.enqueue_many(corvo.add(handler, name) for name in ("good", "bad", "good"))
+    async with corvo.Worker(client, [handler]):
+        jobs = [await client.finished(one.id, timeout=60) for one in added]
+    assert ([(job.state, job.attempt) for job in jobs], faults) == (
+        [("completed", 1), ("dead", 1), ("completed", 1)],
+        [],
+    )
+
+
+async def test_a_child_with_an_unknown_limit_is_not_taken_for_a_lost_lease(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, max_attempts=1)
+    async def handler(_: None, job: corvo.Job) -> None:
+        await job.call("child", "other", 1, flow=corvo.Flow(limits={"unknown": corvo.Use()}))
+
+    async with corvo.Worker(client, [handler]):
+        with pytest.raises(corvo.JobFailedError, match='step "child"'):
+            await client.call(handler, None, timeout=30)
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+@pytest.mark.parametrize(
+    ("reason", "state"), [("SHUTDOWN", "pending"), ("LEASE_LOST", "cancelled"), ("TIMEOUT", "dead")]
+)
+async def test_a_cancellation_is_not_a_steps_failure(
+    client: corvo.Client, queue: str, is_async: bool, reason: str, state: str
+) -> None:
+    loop, started, stopped = asyncio.get_running_loop(), asyncio.Event(), asyncio.Queue()
+
+    async def hang(job: Any) -> None:
+        job.write("partial")
+        started.set()
+        while not job.cancelled:
+            await asyncio.sleep(0.01)
+        job.raise_if_cancelled()
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        try:
+            await job.step("hang", lambda: hang(job))
+        except asyncio.CancelledError:
+            stopped.put_nowait(job.cancelled)
+
+    def blocking(_: None, job: corvo.SyncJob) -> None:
+        try:
+            job.step("hang", lambda: asyncio.run_coroutine_threadsafe(hang(job), loop).result())
+        except corvo.Interrupted:
+            loop.call_soon_threadsafe(stopped.put_nowait, job.cancelled)
+
+    definition = corvo.job(queue, max_attempts=1)(handler if is_async else blocking)
+    async with asyncio.timeout(60), corvo.Worker(client, [definition], shutdown_timeout=0) as worker:
+        added = await client.enqueue(definition, None)
+        await started.wait()
+        if reason == "SHUTDOWN":
+            worker.stop()
+        elif reason == "TIMEOUT":  # A real timer could fire before the step has started.
+            worker._jobs._expire(worker._jobs._held[added.id])
+        else:
+            await client.cancel(added.id)
+        assert await stopped.get() == reason
+    assert ((await client.job(added.id)).state, (await client.steps(added.id)).steps) == (state, [])
+    if reason != "LEASE_LOST":
+        assert "partial" in [one.text async for one in client.output(added.id, follow=False)]
