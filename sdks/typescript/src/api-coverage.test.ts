@@ -29,7 +29,8 @@ const exempt = {
     "StepRequest",
     "HeartbeatJobUpdate",
   ].flatMap((name) => [`${name}.worker_id`, `${name}.attempt`]),
-  "the server does not store it": ["trace_json", "exit_reason", "stream_delta"],
+  "the server does not store it": ["trace_json", "exit_reason"],
+  "a handler's write() sends text with AppendOutput": ["stream_delta"],
   "validateOnly() sets it in every request": ["validate_only"],
   "only Worker fetches ahead, and it uses frames": ["FetchBatchRequest.free_slots"],
 };

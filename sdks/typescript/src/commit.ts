@@ -26,7 +26,7 @@ export interface CommitOptions<Payloads extends readonly unknown[] = readonly un
   /** True skips the remaining steps of the job's chain. You cannot combine it with `keep`. */
   exitChain?: boolean;
   /**
-   * `continue` asks for another iteration, and `hold` asks for approval of an agent job. You cannot combine it with
+   * `continue` asks for another iteration, and `hold` asks for approval. You cannot combine it with
    * `keep`.
    */
   agentStatus?: "done" | "continue" | "hold";

@@ -111,7 +111,7 @@ export function isAboutContent({ code, reason, outcomeUnknown }: CorvoError): bo
 
 /** Whether the server has rejected a worker's report because the worker no longer has the job. */
 export function isLeaseLost(thrown: unknown): boolean {
-  if (!(thrown instanceof CorvoError) || thrown.field?.includes("steps")) return false;
+  if (!(thrown instanceof CorvoError) || /steps|call/.test(thrown.field ?? "")) return false;
   return ["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"].includes(thrown.reason);
 }
 

@@ -51,6 +51,7 @@ test("the programs of the README compile and run on Node 20", async () => {
   const flow = /## Flow control.*?## Errors/s.exec(readme)![0].matchAll(/```ts\n(.*?)```/gs);
   const start = first.slice(0, first.indexOf("void worker.run()")).replace("defineJob,", "defineJob, outcome,");
   await writeFile(join(folder, "flow.ts"), start + [...flow].map(([, code]) => code).join(""));
+  await writeFile(join(folder, "steps.ts"), /## Durable steps.*?```ts\n(.*?)```/s.exec(readme)![1]);
   const reload = /### Reload.*?```ts\n(.*?)```/s.exec(readme)![1];
   const reloaded = `{${reload.replace("{width}-", "{width}-old-")}}\n{${reload}}`;
   const ending = first.slice(first.indexOf("console.log")).replace("worker.stop()", "process.exit()");
@@ -66,10 +67,15 @@ test("the programs of the README compile and run on Node 20", async () => {
     "calls.ts",
     "flow.ts",
     "reload.ts",
+    "steps.ts",
   );
   expect(await run("node", "first.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
   expect(await run("node", "reload.js")).toEqual({ stdout: "64-cat.png\n", stderr: "" });
   expect((await run("node", "calls.js")).stdout).toContain("held");
+  expect(await run("node", "steps.js")).toEqual({
+    stdout: "On crows\n[ 'de: On crows', 'fr: On crows' ]\n",
+    stderr: "",
+  });
   expect(await run("node", "flow.js")).toEqual({ stdout: "", stderr: "" });
 });
 

@@ -23,7 +23,7 @@ export function clientOf({ client = "main" }: Args): CorvoClient {
 }
 
 /** Options of a job: times are dates in this SDK, and steps of chains name a job. */
-function optionsOf(options: Args = {}): EnqueueOptions & { requestId?: string } {
+export function optionsOf(options: Args = {}): EnqueueOptions & { requestId?: string } {
   const { scheduledAt, chain, ...others } = options;
   return {
     ...others,
@@ -114,6 +114,13 @@ const verbs: Record<string, Verb> = {
       new Map(Object.entries(jobs as Record<string, Args>).map(([id, one]) => [id, lease(one)])),
     );
     return { jobs: Object.fromEntries([...said].map(([id, status]) => [id, { status }])) };
+  },
+  signalJob: (c, { id, queue, uniqueKey, name, value }) => c.signal(id ?? { queue, uniqueKey }, name, value),
+  steps: (c, { id }) => c.steps(id),
+  async output(c, { id, ...options }) {
+    const entries: object[] = [];
+    for await (const entry of c.output(id, options)) entries.push(entry);
+    return { entries };
   },
   revise: (c, { id, ...revision }) => c.revise(id, revision),
   "batches.create": async (c, args) => ({ batchId: await c.batches.create(later(args.callback)) }),

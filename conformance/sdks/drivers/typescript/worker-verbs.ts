@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
-import { agent, defineJob, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
+import { agent, captureConsole, defineJob, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
 import { type Args, clientOf, clientVerbs, delivery, described, newJob, UnsupportedVerb } from "./client-verbs.js";
+import { execute } from "./programs.js";
 
 interface Run {
   context: JobContext;
@@ -12,6 +13,13 @@ const runs = new Map<string, Run>();
 /** After so many more, a run is forgotten. */
 const runsKept = 10_000;
 let started = 0;
+
+function newRun(context: JobContext) {
+  const run = String(++started);
+  runs.delete(String(started - runsKept));
+  const wanted = new Promise<Args>((finish) => runs.set(run, { context, finish }));
+  return { run, wanted };
+}
 
 function runOf({ run }: Args): Run {
   const found = runs.get(run);
@@ -41,15 +49,22 @@ function ended(wanted: Args): unknown {
 export function workerVerbs(say: (line: object) => void): Record<string, (args: Args) => unknown> {
   /** Reports the job, and waits to be told how its handler ends. */
   const handler =
-    (worker: string, echo = false) =>
+    (worker: string, echo = false, program?: Args[]) =>
     async (payload: unknown, context: JobContext) => {
-      const run = String(++started);
-      runs.delete(String(started - runsKept));
-      const wanted = new Promise<Args>((finish) => runs.set(run, { context, finish }));
+      const { run, wanted } = newRun(context);
       context.signal.addEventListener("abort", () =>
         say({ event: "cancelled", worker, run, reason: (context.signal.reason as { reason?: string }).reason }),
       );
       say({ event: "started", worker, run, job: delivery(context.job) });
+      if (program) {
+        const report = (event: object) => say({ ...event, worker });
+        const wait = (label: string) => {
+          const waiting = newRun(context);
+          report({ event: "waiting", label, run: waiting.run });
+          return waiting.wanted;
+        };
+        return execute(program, { job: context, children: new Map(), report, wait, ended });
+      }
       return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
     };
   return {
@@ -57,10 +72,11 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
       const worker = new Worker(clientOf(args), { ...options, onEvent });
-      for (const { queue, handlerTimeoutMs, weight, schedules, echo } of handlers) {
+      for (const { queue, handlerTimeoutMs, weight, schedules, echo, program } of handlers) {
+        if (program) captureConsole();
         worker.handle(
           schedules ? defineJob<unknown, unknown>(queue, { schedule: schedules }) : queue,
-          handler(name, echo),
+          handler(name, echo, program),
           { handlerTimeoutMs, weight },
         );
       }

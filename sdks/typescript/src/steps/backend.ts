@@ -15,6 +15,7 @@ import { CorvoError, toCorvoError } from "../errors.js";
 import { jitteredMs, pause } from "../retry.js";
 import { Batcher } from "./batcher.js";
 import { RecordCache } from "./records.js";
+import { outsideOfJobs } from "./scope.js";
 
 type Update = MessageInitShape<typeof StepUpdateSchema>;
 type Chunk = MessageInitShape<typeof OutputChunkSchema>;
@@ -69,12 +70,13 @@ export class StepBackend {
 
   /** Flushes a job's output within 100 ms. One timer serves all jobs, so that they share a request. */
   flushSoon(output: { flush(): unknown }): void {
-    if (this.unflushed.size === 0)
-      setTimeout(() => {
-        for (const one of this.unflushed) one.flush();
-        this.unflushed.clear();
-      }, outputIntervalMs).unref();
+    if (this.unflushed.size === 0) outsideOfJobs(() => setTimeout(() => this.flushAll(), outputIntervalMs).unref());
     this.unflushed.add(output);
+  }
+
+  private flushAll(): void {
+    for (const output of this.unflushed) output.flush();
+    this.unflushed.clear();
   }
 
   private request<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {

@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers";
 import type { FrameError } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CorvoError, isAboutContent } from "../errors.js";
 import { errorOf } from "../frames.js";
+import { outsideOfJobs } from "./scope.js";
 
 const requestsInFlightMax = 2;
 /** This is half of the server's limit, so that a busy worker prepares one request while the server executes another. */
@@ -51,16 +52,18 @@ export class Batcher<Update, Result extends { error?: FrameError }> {
   private schedule(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    setImmediate(() => {
-      this.isScheduled = false;
-      while (this.queue.length > 0 && this.inFlight < requestsInFlightMax) {
-        this.inFlight++;
-        void this.send(takeBatch(this.queue, updatesPerRequest)).then(() => {
-          this.inFlight--;
-          this.schedule();
-        });
-      }
-    });
+    outsideOfJobs(() => setImmediate(() => this.sendQueue()));
+  }
+
+  private sendQueue(): void {
+    this.isScheduled = false;
+    while (this.queue.length > 0 && this.inFlight < requestsInFlightMax) {
+      this.inFlight++;
+      void this.send(takeBatch(this.queue, updatesPerRequest)).then(() => {
+        this.inFlight--;
+        this.schedule();
+      });
+    }
   }
 
   /** Splits a rejected request until the update that is to blame is alone, so that it cannot fail other jobs. */

@@ -35,6 +35,8 @@ export function captureConsole(): () => void {
  * Returns a stream that writes log lines to the output of the job that logged them, and ignores lines from outside of
  * handlers. It keeps the levels and fields of pino and winston. Create it before your worker runs.
  *
+ * The logger must write to it synchronously. A winston logger does not if it also has a slow transport, such as `File`.
+ *
  * @example const logger = pino({}, pino.multistream([process.stdout, jobLogStream()]));
  */
 export function jobLogStream(): Writable {

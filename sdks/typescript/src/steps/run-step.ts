@@ -59,8 +59,8 @@ export async function runStep(execution: Execution, name: string, run: (step: St
   } catch (thrown) {
     const failure = await finalFailure(execution, name, thrown);
     if (failure) await record("", failure.error);
-    else if (reserveUsd > 0) await journal.write({ name, afterVersion, settle: usageReport(step.used ?? {}) });
-    else if (step.used) await delivery.usage(step.used);
+    else if (reserveUsd > 0 || step.used)
+      await journal.write({ name, afterVersion, settle: usageReport(step.used ?? {}) });
     throw failure ?? thrown;
   } finally {
     scope.step = "";

@@ -10,10 +10,16 @@ export interface Scope {
   step: string;
 }
 
-export const scopes = { storage: new AsyncLocalStorage<Scope>(), coverHandlers: false };
+export const scopes = { storage: new AsyncLocalStorage<Scope | undefined>(), coverHandlers: false };
 
 /** Returns the name of this job's step whose function is the caller, or an empty string. */
 export function currentStep(delivery: Delivery): string {
   const scope = scopes.storage.getStore();
   return scope?.delivery === delivery ? scope.step : "";
+}
+
+/** Starts work that serves all jobs. It must not inherit the caller's scope, or its warnings would go to that job's log. */
+export function outsideOfJobs(start: () => void): void {
+  if (scopes.storage.getStore()) scopes.storage.run(undefined, start);
+  else start();
 }

@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type ConnectRouter, createRouterTransport, type ServiceImpl } from "@connectrpc/connect";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   type LifecycleStreamRequest,
   type LifecycleStreamResponseSchema,
@@ -23,10 +24,12 @@ export type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
 export interface FakeServer {
   frame: (frame: LifecycleStreamRequest, signal: AbortSignal) => Promise<Answer> | Answer;
   worker?: Partial<ServiceImpl<typeof WorkerService>>;
+  steps?: Partial<ServiceImpl<typeof StepService>>;
 }
 
 function routesOf(server: FakeServer): (router: ConnectRouter) => void {
-  return ({ rpc }) => {
+  return ({ rpc, service }) => {
+    service(StepService, server.steps ?? {});
     rpc(frameMethod, (frame, { signal }) => server.frame(frame, signal));
     for (const [name, method] of Object.entries(server.worker ?? {}))
       rpc(WorkerService.method[name as "ack"], method as () => object);

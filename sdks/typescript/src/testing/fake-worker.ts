@@ -23,6 +23,7 @@ export function serving(
   return {
     frame(frame, signal) {
       if (frame.acks.length > 0) return ack(frame);
+      if (frame.cancelFetch) return {};
       if (given) return never(signal);
       given = true;
       return { jobs };

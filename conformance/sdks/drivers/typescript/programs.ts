@@ -1,0 +1,61 @@
+// Executes the programs of DRIVER.md with the SDK's durable steps.
+import { type Child, type JobContext, Outcome, StepFailed, type StepRun } from "@corvo/sdk";
+import { type Args, optionsOf } from "./client-verbs.js";
+
+interface Environment {
+  job: JobContext;
+  step?: StepRun;
+  children: Map<string, Child>;
+  report(event: object): void;
+  /** Reports `waiting`, and resolves with the outcome that the case chooses. */
+  wait(label: string): Promise<Args>;
+  /** Returns or throws what a handler would for this outcome. */
+  ended(outcome: Args): unknown;
+}
+
+const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
+  step({ step: name, program, reserveUsd }, env) {
+    const run = (step: StepRun) => {
+      env.report({ event: "ran", step: name, key: step.key });
+      return execute(program, { ...env, step });
+    };
+    return env.job.step(name, run, { reserveUsd });
+  },
+  sleep: ({ sleep, ms, until }, { job }) => (until ? job.sleepUntil(sleep, new Date(until)) : job.sleep(sleep, ms)),
+  waitFor: ({ waitFor, ...options }, { job }) => job.waitFor(waitFor, options),
+  approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
+  async start({ start, queue, payload, options, detached }, { job, children }) {
+    const child = await job.start(start, queue, payload, { ...optionsOf(options), detached });
+    children.set(start, child);
+    return child.id;
+  },
+  call: ({ call, queue, payload, options }, { job }) => job.call(call, queue, payload, optionsOf(options)),
+  callAll: ({ callAll, queue, payloads }, { job }) => job.callAll(callAll, queue, payloads),
+  first: ({ first, children, ...options }, env) =>
+    env.job.first(first, { ...options, children: children?.map((name: string) => env.children.get(name)) }),
+  patched: async ({ patched, program }, env) => (await env.job.patched(patched)) && execute(program, env),
+  parallel: ({ parallel }, env) => Promise.all(parallel.map((program: Args[]) => execute(program, env))),
+  try: (args, env) =>
+    execute(args.try, env).catch(async (thrown) => {
+      if (!(thrown instanceof StepFailed)) throw thrown;
+      return { failed: thrown.step, value: await execute(args.catch, env) };
+    }),
+  write: ({ write }, { step, job }) => (step ?? job).write(write),
+  data: ({ data }, { step, job }) => (step ?? job).data(data),
+  usage: ({ usage }, { step }) => step?.usage(usage),
+  log: ({ log }) => console.warn(log),
+};
+
+export async function execute(program: Args[] | undefined, env: Environment): Promise<unknown> {
+  const values: unknown[] = [];
+  for (const args of program ?? []) {
+    const name = Object.keys(args).find((key) => key in instructions);
+    if (name === undefined) {
+      const result = env.ended("wait" in args ? await env.wait(args.wait) : args);
+      if (result instanceof Outcome) throw result;
+      return result;
+    }
+    values.push((await instructions[name](args, env)) ?? null);
+  }
+  return values;
+}

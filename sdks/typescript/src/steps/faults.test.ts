@@ -1,0 +1,145 @@
+// How a worker's steps behave when the server rejects, loses or delays their requests, and when the worker is stopped.
+import { once } from "node:events";
+import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
+import { expect, test, vi } from "vitest";
+import type { JobContext, WorkerOptions } from "../index.js";
+import { during, gate } from "../testing/events.js";
+import { leased, make, serving } from "../testing/fake-worker.js";
+
+const finished = (name: string, kind = StepKind.RUN) => ({ name, kind, state: StepState.COMPLETED });
+
+/** The result of an update that the server accepts. */
+const stored = ({ steps }: StepUpdate) => ({
+  state: "active",
+  attemptsLeft: 2,
+  steps: steps.map(({ name, run }) => (run ? finished(name) : { name, kind: StepKind.WAIT, state: StepState.OPEN })),
+});
+
+interface Setup extends WorkerOptions {
+  jobs?: object[];
+  respond?: (update: StepUpdate) => object;
+  listSteps?: ServiceImpl<typeof StepService>["listSteps"];
+}
+
+function start(
+  program: (job: JobContext) => unknown,
+  { jobs = [leased(1)], respond = stored, listSteps, ...options }: Setup,
+) {
+  const requests: StepUpdate[][] = [];
+  const writeSteps = ({ updates }: { updates: StepUpdate[] }) => {
+    requests.push(updates);
+    return { results: updates.map(respond) };
+  };
+  const { worker, events } = make(
+    {
+      ...serving(jobs),
+      steps: { writeSteps, listSteps },
+      worker: {
+        fail: ({ final }) => ({ status: final ? "dead" : "retrying" }),
+        release: () => ({}),
+        heartbeat: () => ({ jobs: { job_1: { status: "ok", stepsCursor: "newer" } } }),
+      },
+    },
+    options,
+  );
+  worker.handle("q", (_, job) => program(job));
+  const until: typeof events.until = (type, count) => during(worker, () => events.until(type, count));
+  return { events, requests, until };
+}
+
+test("jobs share a request, and an invalid update fails only its own job", async () => {
+  const { events, requests, until } = start((job) => job.step("a", () => 1), {
+    jobs: [1, 2, 3, 4].map((n) => leased(n)),
+    respond(update) {
+      if (update.jobId === "job_2") throw new ConnectError("invalid", Code.InvalidArgument);
+      return stored(update);
+    },
+  });
+  await until("acked", 3);
+  expect(requests[0]).toHaveLength(4);
+  expect(events.of("failed")).toMatchObject([{ job: { id: "job_2" }, status: "dead" }]);
+});
+
+test("an update is resent unchanged after an outage and while memory is full", async () => {
+  const respond = vi.fn<(update: StepUpdate) => object>(stored);
+  respond.mockImplementationOnce(() => {
+    throw new ConnectError("down", Code.Unavailable);
+  });
+  respond.mockReturnValueOnce({ error: { code: "resource_exhausted", reason: "MEMORY_FULL" } });
+  const { requests, until } = start((job) => job.step("a", Math.random), { respond });
+  await until("acked");
+  expect(requests).toEqual(Array(3).fill(requests[0]));
+});
+
+test("a lost lease frees the slot, and the handler cannot mistake it for a failed step", async () => {
+  const compensate = vi.fn();
+  const { events, until } = start((job) => job.step("a", () => 1).catch(compensate), {
+    ...{ jobs: [leased(1), leased(2)], concurrency: 1, prefetch: 1 },
+    respond: (update) => (update.jobId === "job_1" ? { error: { reason: "STALE_FENCE" } } : stored(update)),
+  });
+  await until("acked");
+  expect(events.aboutJobs).toEqual(["started", "lease_lost", "started", "acked"]);
+  expect(compensate).not.toHaveBeenCalled();
+});
+
+test("a suspension needs the fewest steps that free a branch, and its rejected retry is no error", async () => {
+  const { events, requests, until } = start(
+    (job) => Promise.all([job.callAll("a", "q", [1, 2, 3]), job.callAll("b", "q", [1, 2])]),
+    {
+      respond: (update) => (update.suspend ? { error: { reason: "WRONG_STATE" } } : stored(update)),
+    },
+  );
+  await until("suspended");
+  expect(requests.at(-1)).toMatchObject([{ suspend: { count: 2, steps: { length: 5 } } }]);
+  expect(events.aboutJobs).toEqual(["started", "suspended"]);
+});
+
+test("a finished step does not run again if the node that lists the steps is behind", async () => {
+  const run = vi.fn();
+  await start((job) => job.step("a", run), {
+    jobs: [leased(1, { stepsCursor: "1" })],
+    listSteps: () => ({}),
+    respond: () => ({ state: "active", cursor: "1", steps: [finished("a")] }),
+  }).until("acked");
+  expect(run).not.toHaveBeenCalled();
+});
+
+test("a heartbeat wakes a waiting branch while another step is running", async () => {
+  const woken = gate();
+  await start(
+    async (job) => {
+      void job.waitFor("go").then(() => woken.open());
+      await job.step("a", () => 1);
+      await job.step("b", () => job.progress({}).then(() => woken.promise));
+    },
+    {
+      respond: (update) =>
+        update.steps.length > 0 ? stored(update) : { state: "active", steps: [finished("go", StepKind.WAIT)] },
+    },
+  ).until("acked");
+});
+
+test.each([
+  ["a shutdown", {}, "started", "released"],
+  ["the job's time limit", { timeLimitMs: 5n }, "lease_lost", "lease_lost"],
+] as const)("an error that %s causes is not recorded, even on the last attempt", async (_, job, stopAfter, last) => {
+  const { events, requests, until } = start(
+    ({ step, signal }) => step("a", () => once(signal, "abort").then(() => signal.throwIfAborted())),
+    { jobs: [leased(1, { attempt: 3, ...job })], shutdownTimeoutMs: 0 },
+  );
+  await until(stopAfter);
+  expect([events.aboutJobs, requests]).toEqual([["started", last], []]);
+});
+
+test("a step that finishes during a shutdown is recorded, and the job is released before the next step", async () => {
+  const { events, requests, until } = start(
+    async ({ step, signal }) => {
+      await step("a", () => once(signal, "abort"));
+      await step("b", () => 1);
+    },
+    { shutdownTimeoutMs: 0 },
+  );
+  await until("started");
+  expect([events.aboutJobs, requests]).toMatchObject([["started", "released"], [[{ steps: [{ name: "a" }] }]]]);
+});
