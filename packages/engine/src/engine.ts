@@ -288,6 +288,7 @@ export class Engine extends Reads {
     const s = this.state;
     s.lastFence = fenceAfter(s.lastFence, fenceFloor);
     forgetNodes(s);
+    s.hooks.restoredFromBackup.each(always, s);
     s.hash.mix(Hashed.restored, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);
   }

@@ -14,6 +14,7 @@ import { TranscriptNames } from "./transcript-names.js";
 import { encodeArguments, findCommand, findQuery, showResponse } from "./transcript-rpc.js";
 import { scheduleLine } from "./transcript-schedules.js";
 import { counts, epochMs, showEntity, showJob, showQueue } from "./transcript-show.js";
+import { stepLine } from "./transcript-steps.js";
 import { requestOf, workerLine } from "./transcript-worker.js";
 
 /**
@@ -184,6 +185,7 @@ export class Transcript {
           explainLine(verb, id, this.bench, (text) => this.names.textWithTimes(text)) ??
           scheduleLine(tools, verb, words, args) ??
           moneyLine(tools, verb, words, args) ??
+          stepLine(tools, verb, words, args) ??
           authLine(
             { engine: this.bench.engine, epochMs, given: (v, write) => given(v, write), told },
             verb,

@@ -94,6 +94,15 @@ export const limits = {
   dependsOnOfRequestMax: 20_000,
   /** The maximum number of jobs that can depend on the same job. */
   dependentsMax: 100_000,
+
+  /** The maximum number of durable steps that a job can record. */
+  stepsMax: rules.StepUpdateRules.steps.maxItems,
+  /** The maximum number of signals that a job keeps until it waits for them. */
+  unreadSignalsMax: 1000,
+  /** The maximum total size of a job's steps and unread signals. One result or signal counts as at most 256 KiB. */
+  stepsBytesMax: 8 * 1024 * 1024,
+  /** The longest time that one step can sleep or wait. */
+  stepWaitMsMax: rules.StepWaitRules.timeoutMs.max,
   /** The maximum number of schedules on a server, in all namespaces together. */
   schedulesMax: 2_000_000,
   /** The maximum number of schedules in one schedule set. */

@@ -112,6 +112,11 @@ const table = {
    * not retry the request.
    */
   STALE_FENCE: { code: "failed_precondition", status: 409, restCode: "STALE_FENCE" },
+  /**
+   * The job has already recorded a different kind of step under this name, usually because its code has changed. Give
+   * the new step another name, or restore the earlier code.
+   */
+  STEP_CHANGED: { code: "failed_precondition", status: 409, restCode: "STEP_CHANGED" },
   // The status is not 503, so that a load balancer does not remove a healthy node because of one reader.
   /**
    * The node has not yet caught up with the `min_index` in your request. Retry shortly, or send the request to the

@@ -22,6 +22,7 @@ import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -37,6 +38,7 @@ import { tokenSignals } from "../api/interceptors/token-signals.js";
 import { liveService } from "../api/live/service.js";
 import type { NativeDeps } from "../api/native/deps.js";
 import { nativeHandlers } from "../api/native/methods.js";
+import { writeStepsHandler } from "../api/native/write-steps.js";
 import { adminService } from "../api/services/admin.js";
 import { agentService } from "../api/services/agent.js";
 import { authService } from "../api/services/auth.js";
@@ -54,6 +56,7 @@ import { queueService } from "../api/services/queue.js";
 import { scheduleService } from "../api/services/schedule.js";
 import { searchService } from "../api/services/search.js";
 import { statsService } from "../api/services/stats.js";
+import { stepService } from "../api/services/step.js";
 import { subscriptionService } from "../api/services/subscription.js";
 import { webhookService } from "../api/services/webhook.js";
 import { workerMethods } from "../api/services/worker.js";
@@ -116,6 +119,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const live = liveService(shard.live);
   const ownRoutes = [
     ...traced(nativeRoutes(native)),
+    ...traced([{ method: StepService.method.writeSteps, handler: writeStepsHandler(rpc), hot: true }]),
     ...serviceRoutes(clock, WorkerService, workerMethods(native), tracing),
     live.watch,
   ];
@@ -139,6 +143,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     [ScheduleService, scheduleService(rpc)],
     [SearchService, searchService(services)],
     [StatsService, statsService(services)],
+    [StepService, stepService(rpc)],
     [SubscriptionService, subscriptionService(rpc)],
     [WebhookService, webhookService(services)],
   ]);

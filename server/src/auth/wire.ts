@@ -1,6 +1,8 @@
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
+import { WriteStepsRequestReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import * as fast from "@corvo/gen/corvo/v1/worker_fast.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { RpcError } from "@corvo/transport";
@@ -41,6 +43,7 @@ const counters = new Map<DescField, Count>([
   [pb.FetchBatchRequestSchema.field.count, counter(fast.FetchBatchRequestReader, (r) => r.count)],
   [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
   [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
+  [WriteStepsRequestSchema.field.updates, counter(WriteStepsRequestReader, (r) => r.updatesCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],
   [pb.LifecycleStreamRequestSchema.field.fetchCount, counter(fast.LifecycleStreamRequestReader, (r) => r.fetchCount)],
   [

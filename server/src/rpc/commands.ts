@@ -101,10 +101,21 @@ function execute(
 ): Promise<Uint8Array> {
   const { command, valid } = validated(deps, call, rule, request, json);
   if (valid.addsJobs || rule.addsJobs) acceptNewJobs(deps, call, command);
+  return submitValid(deps, call, rule, { command, valid }, (bytes) => respond(bytes, call, request));
+}
+
+/** Submits a command that has passed all checks, or only tries it if its request has `validate_only`. */
+export function submitValid(
+  deps: RpcDeps,
+  call: Call,
+  rule: CommandRule,
+  { command, valid }: ReturnType<typeof validated>,
+  respond: (response: Uint8Array) => Uint8Array,
+): Promise<Uint8Array> {
   if (valid.dryRun) return dryRun(deps, call, command, rule);
   return new Promise((resolve, reject) =>
     submitFor(deps, call, command, {
-      respond: (bytes) => resolve(respond(bytes, call, request)),
+      respond: (bytes) => resolve(respond(bytes)),
       reject: (refusal) => reject(refusalOf(rule, refusal)),
     }),
   );
@@ -156,18 +167,25 @@ export function validated(
   request: Uint8Array,
   checkedJson?: CheckedJson,
 ): { command: Command; valid: ValidRequest } {
-  const valid = rule.validate(request, {
-    payloadBytesMax: deps.options.payloadBytesMax,
-    rest: call.protocol === "rest",
-    checkHost: deps.checkHost,
-    checkedJson,
-  });
+  const valid = validate(deps, call, rule, request, checkedJson);
   if (isRefusal(valid)) throw toRpcError(valid);
   if (tracing.jobs !== undefined && rule.verb === Verb.ACK_BATCH)
     traceAcks(tracing.jobs, call, readsOf(deps, call), valid.body);
   // The trace context is added after hashing, because it changes when a request is retried.
   const body = rule.addsJobs ? withTrace(call, rule.verb, valid.body) : valid.body;
   return { command: toCommand(deps, call, rule.verb, body, valid), valid };
+}
+
+/** Validates a request with this server's limits. */
+export function validate(
+  { options, checkHost }: RpcDeps,
+  call: Call,
+  rule: CommandRule,
+  request: Uint8Array,
+  checkedJson?: CheckedJson,
+): ValidRequest | Refusal {
+  const { payloadBytesMax } = options;
+  return rule.validate(request, { payloadBytesMax, rest: call.protocol === "rest", checkHost, checkedJson });
 }
 
 export function toCommand(

@@ -1,5 +1,5 @@
 // Finds a job by its ID. Live jobs are in the engine's memory, and finished jobs are in the archive on disk.
-import type { JobRecord, ValueRange } from "@corvo/engine";
+import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
@@ -37,20 +37,41 @@ export async function withWarmValues<T>(
   return replica.engine.appliedIndex === index ? result : query();
 }
 
-/** Finds a job for any caller. It tries again if the job changes while the archive is being read. */
-export async function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
+/** Finds a job for any caller. */
+export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
+  return queryJob(deps, caller, text, wholeRecord);
+}
+
+/** Reads something of a job. `live` returns undefined if the job is not in memory. */
+interface JobQuery<T> {
+  live(engine: Reads, id: ParsedId): T | undefined;
+  archived(engine: Reads, bytes: Uint8Array, record: JobRecord): T;
+}
+
+const wholeRecord: JobQuery<JobRecord> = {
+  live: (engine, id) => engine.findLive(id),
+  archived: (_engine, _bytes, record) => record,
+};
+
+/** Runs a query on one of the caller's jobs. It tries again if the job changes while the archive is being read. */
+export async function queryJob<T>(
+  deps: RpcDeps,
+  caller: () => Caller,
+  text: string,
+  query: JobQuery<T>,
+): Promise<T | undefined> {
   const id = parseJobId(text);
   if (!id) return undefined;
   for (let attempt = 0; attempt < 5; attempt++) {
     const engine = deps.replica.engine.reads(caller());
-    const live = engine.findLive(id);
+    const live = query.live(engine, id);
     if (live) return live;
     const seq = engine.finishedSeq(id);
     if (seq === undefined) return undefined;
     const index = engine.appliedIndex;
     const found = await readFinished(deps, seq);
     const record = found && engine.readArchived(found.bytes, found.place);
-    if (record) return record.id === text ? record : undefined;
+    if (record) return record.id === text ? query.archived(engine, found.bytes, record) : undefined;
     if (engine.appliedIndex === index) return undefined;
   }
   return undefined;

@@ -44,10 +44,10 @@ function requestMessages(files) {
 }
 
 /**
- * Prints a function such as `checkEnqueueRequest` for each request message in `file` that has a reader. It descends
+ * Prints a function such as `checkEnqueueRequest` for each request message in `files` that has a reader. It descends
  * into nested messages. For a list or map of messages it checks only the size, and the caller checks the entries.
  */
-export function printChecks(f, file, option) {
+export function printChecks(f, files, option) {
   const rulesType = f.import("Rules", "./corvo/field-rules.js", true);
   f.print("\n/** The checks of single values. `O` is the options of the validation, and `V` is a violation. */");
   f.print("export interface FieldChecker<O, V> {");
@@ -63,9 +63,9 @@ export function printChecks(f, file, option) {
   f.print("  number(value: number, field: string, rules: ", rulesType, "): V | undefined;");
   f.print("  list(count: number, bytes: number, field: string, rules: ", rulesType, "): V | undefined;");
   f.print("}");
-  const messages = new Set(requestMessages([file]).filter((message) => option(message, "message").fast));
+  const messages = new Set(requestMessages(files).filter((message) => option(message, "message").fast));
   for (const { fields } of messages)
-    for (const { message } of fields) if (message?.file.proto.package === file.proto.package) messages.add(message);
+    for (const { message } of fields) if (message?.file.proto.package === files[0].proto.package) messages.add(message);
   // This is the rule of `rejectsUnknownFields` in packages/protocol.
   const strictFields = [...messages]
     .flatMap(({ fields }) => fields)

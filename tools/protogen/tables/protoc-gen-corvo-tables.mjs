@@ -29,7 +29,7 @@ function generateTs(schema) {
   printRules(file("field-rules"), api, option);
   printChecks(
     file("field-checks"),
-    api.find((one) => one.name === "corvo/v1/worker"),
+    api.filter(({ name }) => name === "corvo/v1/worker" || name === "corvo/v1/step"),
     option,
   );
 }

@@ -1,9 +1,11 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepRequestRules, UsageReportRules, WorkerFactsRules } from "./field-rules.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
 import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 import { FlowSchema, LimitReportSchema, LimitUseSchema, SequenceSchema } from "./v1/flow_pb.js";
+import { StepUpdateSchema } from "./v1/step_pb.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
 
@@ -19,6 +21,8 @@ export interface FieldChecker<O, V> {
   number(value: number, field: string, rules: Rules): V | undefined;
   list(count: number, bytes: number, field: string, rules: Rules): V | undefined;
 }
+
+const sharedEnqueueRequest = new EnqueueRequestReader();
 
 export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldChecker<O, V>, o: O): V | undefined {
   if (r.hasUnknown) return c.notCanonical;
@@ -203,6 +207,15 @@ export function checkLifecycleStreamRequest<O, V>(r: LifecycleStreamRequestReade
   if (r.enqueuesCount > 0 && (v = c.list(r.enqueuesCount, 0, "enqueues", noRules)) !== undefined) return v;
   if (r.retryIdEnd > r.retryIdStart && (v = c.text(buf, r.retryIdStart, r.retryIdEnd, "retry_id", LifecycleStreamRequestRules.retryId, o)) !== undefined) return v;
   if (r.cancelFetchEnd > r.cancelFetchStart && (v = c.text(buf, r.cancelFetchStart, r.cancelFetchEnd, "cancel_fetch", LifecycleStreamRequestRules.cancelFetch, o)) !== undefined) return v;
+  return undefined;
+}
+
+export function checkWriteStepsRequest<O, V>(r: WriteStepsRequestReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.updatesCount === 0) return c.missing("updates");
+  if (r.updatesCount > 0 && (v = c.list(r.updatesCount, 0, "updates", WriteStepsRequestRules.updates)) !== undefined) return v;
   return undefined;
 }
 
@@ -398,6 +411,17 @@ export function checkLimitReport<O, V>(r: LimitReportReader, c: FieldChecker<O, 
   return undefined;
 }
 
+export function checkStepUpdate<O, V>(r: StepUpdateReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.irregular(StepUpdateSchema, r.buf.subarray(r.start, r.end));
+  const { buf } = r;
+  let v: V | undefined;
+  if ((v = c.text(buf, r.jobIdStart, r.jobIdEnd, "job_id", StepUpdateRules.jobId, o)) !== undefined) return v;
+  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", StepUpdateRules.steps)) !== undefined) return v;
+  if (r.cursorEnd > r.cursorStart && (v = c.text(buf, r.cursorStart, r.cursorEnd, "cursor", StepUpdateRules.cursor, o)) !== undefined) return v;
+  if (r.hasSuspend && (v = checkSuspension(sharedSuspension.read(buf, r.suspendStart, r.suspendEnd), c, o)) !== undefined) return c.within("suspend", v);
+  return undefined;
+}
+
 const sharedJobOptions = new JobOptionsReader();
 
 export function checkJobOptions<O, V>(r: JobOptionsReader, c: FieldChecker<O, V>, o: O): V | undefined {
@@ -440,5 +464,74 @@ export function checkSequence<O, V>(r: SequenceReader, c: FieldChecker<O, V>, o:
   if ((v = c.text(buf, r.keyStart, r.keyEnd, "key", SequenceRules.key, o)) !== undefined) return v;
   if (r.maxDelayMs !== 0 && (v = c.number(r.maxDelayMs, "max_delay_ms", SequenceRules.maxDelayMs)) !== undefined) return v;
   if (r.size !== 0 && (v = c.number(r.size, "size", SequenceRules.size)) !== undefined) return v;
+  return undefined;
+}
+
+export function checkStepWrite<O, V>(r: StepWriteReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", StepWriteRules.name, o)) !== undefined) return v;
+  if (r.hasRun && (v = checkStepOutcome(sharedStepOutcome.read(buf, r.runStart, r.runEnd), c, o)) !== undefined) return c.within("run", v);
+  if (r.hasWait && (v = checkStepWait(sharedStepWait.read(buf, r.waitStart, r.waitEnd), c, o)) !== undefined) return c.within("wait", v);
+  if (r.hasCall && (v = checkStepCall(sharedStepCall.read(buf, r.callStart, r.callEnd), c, o)) !== undefined) return c.within("call", v);
+  if (r.reserveUsd !== 0 && (v = c.number(r.reserveUsd, "reserve_usd", StepWriteRules.reserveUsd)) !== undefined) return v;
+  if (r.hasSettle && (v = checkUsageReport(sharedUsageReport.read(buf, r.settleStart, r.settleEnd), c, o)) !== undefined) return c.within("settle", v);
+  return undefined;
+}
+
+const sharedSuspension = new SuspensionReader();
+
+export function checkSuspension<O, V>(r: SuspensionReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.stepsCount === 0) return c.missing("steps");
+  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", SuspensionRules.steps)) !== undefined) return v;
+  for (let i = 0; i < r.stepsCount; i++)
+  if ((v = c.text(buf, r.stepsStart[i], r.stepsEnd[i], "", SuspensionRules.steps.items, o)) !== undefined) return c.within(`steps[${i}]`, v);
+  if (r.count !== 0 && (v = c.number(r.count, "count", SuspensionRules.count)) !== undefined) return v;
+  if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", SuspensionRules.limits)) !== undefined) return v;
+  return undefined;
+}
+
+const sharedStepOutcome = new StepOutcomeReader();
+
+export function checkStepOutcome<O, V>(r: StepOutcomeReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", StepOutcomeRules.resultJson, o)) !== undefined) return v;
+  if (r.errorEnd > r.errorStart && (v = c.text(buf, r.errorStart, r.errorEnd, "error", StepOutcomeRules.error, o)) !== undefined) return v;
+  if (r.durationMs !== 0 && (v = c.number(r.durationMs, "duration_ms", StepOutcomeRules.durationMs)) !== undefined) return v;
+  if (r.hasUsage && (v = checkUsageReport(sharedUsageReport.read(buf, r.usageStart, r.usageEnd), c, o)) !== undefined) return c.within("usage", v);
+  return undefined;
+}
+
+const sharedStepWait = new StepWaitReader();
+
+export function checkStepWait<O, V>(r: StepWaitReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.signalsCount > 0 && (v = c.list(r.signalsCount, 0, "signals", StepWaitRules.signals)) !== undefined) return v;
+  for (let i = 0; i < r.signalsCount; i++)
+  if ((v = c.text(buf, r.signalsStart[i], r.signalsEnd[i], "", StepWaitRules.signals.items, o)) !== undefined) return c.within(`signals[${i}]`, v);
+  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", StepWaitRules.steps)) !== undefined) return v;
+  for (let i = 0; i < r.stepsCount; i++)
+  if ((v = c.text(buf, r.stepsStart[i], r.stepsEnd[i], "", StepWaitRules.steps.items, o)) !== undefined) return c.within(`steps[${i}]`, v);
+  if (r.questionEnd > r.questionStart && (v = c.text(buf, r.questionStart, r.questionEnd, "question", StepWaitRules.question, o)) !== undefined) return v;
+  if (r.hasTimeoutMs && (v = c.number(r.timeoutMs, "timeout_ms", StepWaitRules.timeoutMs)) !== undefined) return v;
+  if (r.hasDeadline && (v = c.timestamp(buf, r.deadlineStart, r.deadlineEnd, "deadline")) !== undefined) return v;
+  return undefined;
+}
+
+const sharedStepCall = new StepCallReader();
+
+export function checkStepCall<O, V>(r: StepCallReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if (r.hasJob && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.jobStart, r.jobEnd), c, o)) !== undefined) return c.within("job", v);
   return undefined;
 }

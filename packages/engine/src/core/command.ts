@@ -37,6 +37,8 @@ export class Command {
   flags = 0;
   /** Whether the command handles one job of a bulk operation. */
   inBulk = false;
+  /** The note of that bulk operation. */
+  bulkNote: Uint8Array | undefined;
   buf: Uint8Array = new Uint8Array(0);
   /** The range of the request, as the client sent it. */
   start = 0;

@@ -53,6 +53,7 @@ export function factsIn(d: JobDocumentReader) {
     releases: d.releases,
     releaseReason: copy(d.releaseReasonStart, d.releaseReasonEnd),
     heldAtMs: d.heldAtMs,
+    parentStep: copy(d.parentStepStart, d.parentStepEnd),
   };
 }
 

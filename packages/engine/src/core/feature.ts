@@ -50,7 +50,7 @@ export function defineFeature<F extends Feature>(feature: F): F {
   return feature;
 }
 
-/** Returns one of the 16 bits that each job has. Snapshots store them, so choose an unused number and never change it. */
+/** Returns one of the 20 bits that each job has. Snapshots store them, so choose an unused number and never change it. */
 export function jobFlag(bit: number): number {
   return 1 << bit;
 }

@@ -52,6 +52,13 @@ export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   stepStatusEnd?: number;
 }
 
+/** A person's decision about a job's question. `step` names the question, and may be empty. */
+export interface Answer {
+  step: string;
+  approved: boolean;
+  note: Uint8Array;
+}
+
 /** The result of a successful ack. */
 export interface Acknowledged {
   /** The `AckOutcome`, which is `acked`, `continued` or `held`. */
@@ -117,6 +124,14 @@ export interface JobHooks {
   leased(s: State, row: number): void;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
   describeLease(s: State, row: number, out: Writer, tagShift: number): void;
+  /** Adds fields to the `HeartbeatJobResponse` of a job whose lease was renewed. */
+  describeRenewal(s: State, row: number, out: Writer): void;
+  /** Returns how many steps a job has recorded. `job` is the row of an unfinished job, or the record of a finished one. */
+  countSteps(s: State, job: number | ArchivedJobReader): number | undefined;
+  /** Returns the question that a suspended job is waiting to have answered, if there is one. */
+  awaitedQuestion(s: State, row: number): Uint8Array | undefined;
+  /** Records the answer to a question of the job, and returns true. Returns undefined if no such question is open. */
+  answer(s: State, row: number, answer: Answer): true | Refusal | undefined;
   /** Returns why the ack is rejected. All three ack hooks run for any job if the ack has usage or an agent status. */
   admitAck(s: State, row: number, ack: Acknowledgement): Refusal | undefined;
   /** Records what an accepted ack reports. Changes of the job's document go into `change`. */
@@ -212,6 +227,8 @@ export interface EngineHooks {
   restoreGate(kind: number, saved: readonly number[], s: State, queue: Queue): QueueGate | undefined;
   /** The tables were replaced by a snapshot, or split. Rebuild what is derived from them. */
   restored(s: State): void;
+  /** The state comes from a backup, so clients may have seen changes that it does not have. */
+  restoredFromBackup(s: State): void;
   /** Checks the feature's invariants with `ensure`. Tests and restores call it. */
   check(s: State): void;
 
@@ -276,6 +293,10 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   needsPayload: "job",
   leased: "job",
   describeLease: "job",
+  describeRenewal: "job",
+  countSteps: "job",
+  awaitedQuestion: "job",
+  answer: "job",
   admitAck: "job",
   recordAck: "job",
   handleAck: "job",
@@ -318,6 +339,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   clockStepped: "engine",
   restoreGate: "engine",
   restored: "engine",
+  restoredFromBackup: "engine",
   check: "engine",
   listSharedSettings: "engine",
   addSharedSetting: "engine",

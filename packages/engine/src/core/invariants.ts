@@ -111,7 +111,7 @@ function checkRows(s: State): void {
     ensure(jobs.fence(row) <= s.lastFence, `the fence of row ${row} is newer than the state`);
     ensure(jobs.waits(row) === 0 || state !== JobState.active, `row ${row} is both active and parked`);
     ensure(s.holds(0, row, jobs.request(row)), `row ${row} has no request`);
-    const timer = state === JobState.active || state === JobState.scheduled || state === JobState.retrying;
+    const timer = state === JobState.active || jobs.waitsForTime(row);
     const heap = state === JobState.active ? s.leases : s.due;
     if (isVisible(s, row)) {
       ensure(heap.has(row) === timer, `row ${row} in state ${state} has the wrong timer`);

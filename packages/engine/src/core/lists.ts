@@ -70,7 +70,7 @@ function entered(s: State, row: number, queue: Queue, state: number, list: numbe
   if (state === JobState.pending) jobs.setDueMs(row, s.logTimeMs);
   if (state === JobState.active) s.leases.add(row, jobs.dueMs(row), jobs.fence(row));
   else {
-    if (state === JobState.scheduled || state === JobState.retrying) s.due.add(row, jobs.dueMs(row), seq);
+    if (state !== JobState.pending && jobs.waitsForTime(row)) s.due.add(row, jobs.dueMs(row), seq);
     else if (state === JobState.pending && jobs.waits(row) === 0) {
       // Test the cheap condition first: the queue's only pending job must also be the only one in its list.
       if (queue.count[list] === 1 && queue.pending === 1) s.refill(queue);

@@ -95,6 +95,15 @@ export function textRefusal(s: State, row: number, field: string, bytes: number,
   return { ...memoryFull(message), field };
 }
 
+/** Returns an error if there is no memory for a job to add rows. `what` names them in the plural. */
+export function dataRefusal(s: State, row: number, what: string): Refusal | undefined {
+  const { namespace } = s.queueOfJob(row);
+  if (hasRoomForData(s, namespace)) return undefined;
+  return memoryFull(
+    `Namespace ${s.namespaceNames[namespace]} is low on memory, so its jobs cannot have more ${what}. Retry after some jobs have finished.`,
+  );
+}
+
 function memoryFull(message: string): Refusal {
   return refuse("MEMORY_FULL", message, { retryAfterMs: 1000 });
 }

@@ -1,16 +1,15 @@
 // Records that belong to one job, such as the iterations of an agent. They are rows of a table whose `owner` is "job".
 // They are archived with the job, come back when it is retried, follow it to another namespace and are deleted with it.
-// Only their messages survive the archive, so such a table has no columns.
+// Only their messages survive the archive, so such a table has no columns unless it has `rowsOfJob`.
 //
 // To keep a large text out of memory, list its field in the table's `valueFields`, and fill it with `storeValue`.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { OwnedRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { type ArchivedJobReader, OwnedRecordReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { jobFlag } from "./feature.js";
 import { tenantOfJob } from "./resolve.js";
 import type { State } from "./state.js";
 import type { AnyRow, AnyTable, Table } from "./table.js";
-import { decode, numericKey } from "./tables/bytes.js";
+import { numericKey } from "./tables/bytes.js";
 import { referencesOfOwnedRecord, releaseUnused } from "./values.js";
 
 /** Marks the jobs that may have records. */
@@ -36,7 +35,7 @@ export function removeOwnedRecord(s: State, table: AnyTable, row: number, record
 
 /** Returns the records of an unfinished job, oldest first. */
 export function ownedRecords<R extends AnyRow>(s: State, table: Table<R>, row: number): R[] {
-  return table.findAll(s, tenantOfJob(s, row).namespace, numericKey(s.jobs.seq(row)));
+  return table.ownedBy(s, row);
 }
 
 export function oldestOwnedRecord<R extends AnyRow>(s: State, table: Table<R>, row: number): R | undefined {
@@ -55,10 +54,14 @@ export interface DetachedRecord {
   content: Uint8Array;
 }
 
+const owned = new OwnedRecordReader();
+
+/** Returns the records of a finished job. Their contents are parts of its buffer. */
 export function recordsIn(job: ArchivedJobReader): DetachedRecord[] {
-  return Array.from({ length: job.recordsCount }, (_, i) =>
-    decode(OwnedRecordSchema, job.buf.slice(job.recordsStart[i], job.recordsEnd[i])),
-  );
+  return Array.from({ length: job.recordsCount }, (_, i) => {
+    const { kind, contentStart, contentEnd } = owned.read(job.buf, job.recordsStart[i], job.recordsEnd[i]);
+    return { kind, content: job.buf.subarray(contentStart, contentEnd) };
+  });
 }
 
 /** Removes all records of a job, and returns them. */
@@ -74,6 +77,8 @@ export function detachRecords(s: State, row: number): DetachedRecord[] {
 }
 
 export function attachRecords(s: State, row: number, namespace: number, records: readonly DetachedRecord[]): void {
-  for (const { kind, content } of records)
-    addOwnedRecord(s, s.registry.tables.find((table) => table.kind === kind)!, row, content, namespace);
+  for (const { kind, content } of records) {
+    const table = s.registry.tables.find((one) => one.kind === kind)!;
+    if (table.spec.rowsOfJob === undefined) addOwnedRecord(s, table, row, content, namespace);
+  }
 }

@@ -30,6 +30,7 @@ export const ReasonCode = {
   workersBusy: 21,
   limit: 22,
   sequence: 23,
+  waitsForStep: 24,
 } as const;
 
 /** One reason why a job is not running. Times are Unix milliseconds. The proto says which fields each code sets. */

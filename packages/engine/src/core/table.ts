@@ -6,7 +6,7 @@
 
 import type { DescField, DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { State } from "./state.js";
-import { decode, encode, encodeUtf8, noBytes, textOf } from "./tables/bytes.js";
+import { decode, encode, encodeUtf8, noBytes, numericKey, textOf } from "./tables/bytes.js";
 import type { EntityTable } from "./tables/entities.js";
 import { ensure } from "./tables/invariant.js";
 import type { Pages } from "./tables/pages.js";
@@ -21,6 +21,11 @@ export interface TableSpec<R = AnyRow> {
   readonly owner: "server" | "namespace" | "job";
   /** For the rows of a job: the fields of the row's message that may hold a reference to a value. See `values.ts`. */
   readonly valueFields?: readonly DescField[];
+  /**
+   * Lists the rows of a job, for a table that has its own keys and columns. Its feature must then add the rows of a retried
+   * job in the hook `revived`, keep the job in its namespace, and share no values with the rest of the job.
+   */
+  rowsOfJob?(s: State, row: number): AnyRow[];
   /** Exempts the rows from their namespace's memory. The feature must limit their number itself. */
   readonly unmetered?: boolean;
   /** The rows are only configuration, so an engine that has nothing else still counts as unused. */
@@ -142,6 +147,12 @@ export class Table<R extends AnyRow> {
   findAll(s: State, namespace: number, key: Key): R[] {
     const k = keyBytesOf(key);
     return s.entities.all(this.kind, namespace, k, 0, k.length).map((at) => this.wrap(s.entities, at));
+  }
+
+  /** Returns the rows that an unfinished job owns, oldest first. See `owned-records.ts`. */
+  ownedBy(s: State, row: number): R[] {
+    const listed = this.spec.rowsOfJob?.(s, row) as R[] | undefined;
+    return listed ?? this.findAll(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
   }
 
   bySerial(s: State, serial: number): R | undefined {

@@ -15,7 +15,7 @@ import { isVisible } from "./resolve.js";
 import type { State } from "./state.js";
 import type { AnyRow, AnyTable } from "./table.js";
 import type { ArchivePlace } from "./tables/archive.js";
-import { contentStart, fieldEnd, numericKey, varintAt } from "./tables/bytes.js";
+import { contentStart, fieldEnd, varintAt } from "./tables/bytes.js";
 import { ensure } from "./tables/invariant.js";
 import {
   encodeReference,
@@ -140,11 +140,11 @@ function visitRow(table: AnyTable, record: AnyRow, visit: Visit): void {
 }
 
 /** Returns the size of the job's records. */
-function visitOwnedRecords(s: State, row: number, visit: Visit): number {
+function visitOwnedRecords(s: State, row: number, visit: Visit, tables = s.registry.tablesWithValues): number {
   let bytes = 0;
   if (s.jobs.flags(row) === 0) return bytes; // A job with records has a flag.
-  for (const table of s.registry.tablesWithValues)
-    for (const record of table.findAll(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)))) {
+  for (const table of tables)
+    for (const record of table.ownedBy(s, row)) {
       visitRow(table, record, visit);
       bytes += record.byteLength;
     }
@@ -234,8 +234,9 @@ export function releaseUnused(s: State, row: number, before: readonly ValueRefer
   if (before.length === 0) return;
   const unused = without(before, referencesOfTexts(s, row));
   if (unused.length === 0) return;
+  const sharing = s.registry.tablesWithValues.filter(({ spec }) => spec.rowsOfJob === undefined);
   // A job can have a thousand records, so reading them counts towards the command's work.
-  const inRecords = distinctReferences((visit) => (s.work.archivedBytes += visitOwnedRecords(s, row, visit)));
+  const inRecords = distinctReferences((visit) => (s.work.archivedBytes += visitOwnedRecords(s, row, visit, sharing)));
   releaseValues(s, row, unused, inRecords);
 }
 

@@ -20,6 +20,7 @@ import { queueLimits } from "./queue-limits/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
 import { shards } from "./shards/index.js";
+import { steps } from "./steps/index.js";
 import { textIndex } from "./text-index/index.js";
 import { timeLimits } from "./time-limits/index.js";
 import { uniqueKeys } from "./unique-keys/index.js";
@@ -38,6 +39,7 @@ export const features = [
   timeLimits,
   budgets,
   flowControl,
+  steps,
   schedules,
   webhooks,
   bulk,

@@ -21,6 +21,7 @@ import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js"
 import { nextJobIn, type Queue } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
+import { isHeldForReview, suspendedFlag } from "./suspension.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
@@ -37,8 +38,8 @@ function gated(subject: ExplainSubject, found: Reason[]): void {
 }
 
 function held(subject: ExplainSubject, found: Reason[]): void {
-  const { s, row, id, state } = subject;
-  if (state !== JobState.held) return;
+  const { s, row, id } = subject;
+  if (!isHeldForReview(s, row)) return;
   const d = readDocument(s, row);
   const detail = textOf(d.buf, d.holdReasonStart, d.holdReasonEnd);
   const reason = s.hooks.explainHold.first(always, subject, detail) ?? {
@@ -192,7 +193,7 @@ function running({ s, row, id, state, nowMs }: ExplainSubject, found: Reason[]):
 }
 
 function scheduled({ s, row, id, state }: ExplainSubject, found: Reason[]): void {
-  if (state !== JobState.scheduled) return;
+  if (state !== JobState.scheduled || s.jobs.hasFlag(row, suspendedFlag)) return;
   const untilMs = s.jobs.dueMs(row);
   found.push({
     code: ReasonCode.scheduled,

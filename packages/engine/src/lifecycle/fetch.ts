@@ -208,6 +208,7 @@ function writeLeased(s: State, row: number, shift: number): boolean {
     if (d.revisionNoteEnd > 0)
       putRange(w, FetchBatchJobTag.revisionNote, d.buf, d.revisionNoteStart, d.revisionNoteEnd);
     if (d.releases !== 0) putUint32(w, FetchBatchJobTag.releases, d.releases);
+    if (d.attemptsBefore !== 0) putUint32(w, FetchBatchJobTag.attemptsBefore, d.attemptsBefore);
   }
   if (d !== undefined && d.checkpointJsonEnd !== 0) {
     if (!putCheckpoint(s, row, shift, d)) return false;

@@ -72,7 +72,7 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
       endsMs = leaseEndsMs(s, overBudget ? liveJobRow(s, seq) : row);
       if (endsMs > 0) earliestMs = Math.min(earliestMs, endsMs);
     }
-    if (s.needsResponse) answer(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, overBudget, endsMs);
+    if (s.needsResponse) answer(s, row, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, overBudget, endsMs);
   }
   if (s.needsResponse && earliestMs < Infinity)
     putTimestampField(s.out, HeartbeatResponseTag.leaseExpiresAt, earliestMs);
@@ -170,6 +170,7 @@ function leaseEndsMs(s: State, row: number): number {
 
 function answer(
   s: State,
+  row: number,
   buf: Uint8Array,
   keyStart: number,
   keyEnd: number,
@@ -185,6 +186,7 @@ function answer(
   if (reason !== "") putText(w, HeartbeatJobResponseTag.reason, reason);
   if (overBudget) putBool(w, HeartbeatJobResponseTag.budgetExceeded, true);
   if (endsMs > 0) putTimestampField(w, HeartbeatJobResponseTag.leaseExpiresAt, endsMs);
+  if (endsMs > 0 && s.jobs.flags(row) !== 0) s.hooks.describeRenewal.each(s.jobs.flags(row), s, row, w);
   endMessage(w, value);
   endMessage(w, entry);
 }

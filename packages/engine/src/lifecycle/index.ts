@@ -17,10 +17,11 @@ import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { retentionCommands } from "./retention.js";
 import { step } from "./step.js";
+import { askingFlag, suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
   tables: [namespaceNumbers],
-  jobFlags: [hasRecordsFlag],
+  jobFlags: [hasRecordsFlag, suspendedFlag, askingFlag],
   commands: [
     rawCommand(Verb.ENQUEUE, enqueue),
     rawCommand(Verb.FETCH, fetch),

@@ -2,13 +2,15 @@
 // read their requests in place.
 
 import {
+  ApproveJobRequestReader,
   CancelJobRequestReader,
   ChangeJobPriorityRequestReader,
   MoveJobRequestReader,
   RejectJobRequestReader,
+  RetryJobRequestReader,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, staleLookup } from "../core/command.js";
 import { changeDocument, edit, readFacts, updateFacts } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
@@ -46,6 +48,7 @@ import {
 } from "./finished-jobs.js";
 import { interruptWorker, revokeLease } from "./leases.js";
 import { countRun } from "./statistics.js";
+import { askingFlag, endSuspension, isHeldForReview, stopAsking, suspend, suspendedFlag } from "./suspension.js";
 
 export const jobCommands = [
   rawCommand(Verb.RETRY, retry),
@@ -117,6 +120,7 @@ function bringForward(s: State, row: number): Queue {
     countRun(s, row, queue);
     revokeLease(s, row);
   }
+  endSuspension(s, row);
   if (jobs.expireMs(row) > 0) jobs.setExpireMs(row, expiryOf(s.readRequest(row, request), s.logTimeMs));
   assign(s, row, 0);
   enter(s, row, queue, JobState.pending);
@@ -133,16 +137,32 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
+  const { fromStep, fromStart } = retryOptions(c);
   if (row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
     const queue = revive(s, c);
     s.events.add(EventType.retried, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
-  } else if (state === JobState.scheduled || state === JobState.retrying || (state === JobState.active && !c.inBulk)) {
+  } else if (fromStep !== "" || fromStart) {
+    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first.`;
+    return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
+  } else if (
+    state === JobState.scheduled ||
+    state === JobState.retrying ||
+    (!c.inBulk && (state === JobState.active || s.jobs.hasFlag(row, askingFlag)))
+  ) {
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
   } else return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
   if (s.needsResponse) respondWithStatus(s.out, "retried");
   return undefined;
+}
+
+const retryRequest = new RetryJobRequestReader();
+
+/** Returns which steps a retry asks to repeat. Other commands have the defaults. */
+export function retryOptions(c: Command): { fromStep: string; fromStart: boolean } {
+  const r = retryRequest.read(c.buf, c.start, c.verb === Verb.RETRY ? c.end : c.start);
+  return { fromStep: textOf(c.buf, r.fromStepStart, r.fromStepEnd), fromStart: r.fromStart };
 }
 
 /** Runs a dead job once more. Its attempts are not reset, so it is dead again after its next failure. */
@@ -166,13 +186,17 @@ function requeue(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-/** Cancels a pending, active, scheduled or retrying job, or a held job if a feature allows that. */
+/** Reports whether an unfinished job can be cancelled. One that is held for review must usually be rejected instead. */
+export function mayCancel(s: State, row: number): boolean {
+  return !isHeldForReview(s, row) || s.hooks.mayCancelHeldJob.first(s.jobs.flags(row), s, row) === true;
+}
+
 function cancel(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
-  if (row < 0 || (state === JobState.held && !s.hooks.mayCancelHeldJob.first(s.jobs.flags(row), s, row)))
+  if (row < 0 || !mayCancel(s, row))
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   cancelJob(s, row);
   explainEvent(s, c);
@@ -188,7 +212,8 @@ function hold(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row } = job;
-  if (row < 0 || job.state === JobState.held) return cannotBe(job, "held");
+  if (row < 0 || isHeldForReview(s, row)) return cannotBe(job, "held");
+  stopAsking(s, row);
   const waits = job.state === JobState.scheduled || job.state === JobState.retrying;
   if (job.state === JobState.active) revokeLease(s, row);
   const queue = leave(s, row);
@@ -209,15 +234,44 @@ function approve(s: State, c: Command): Refusal | undefined {
   const job = findTargetJob(s, c);
   if (isRefusal(job)) return job;
   const { row } = job;
-  if (row < 0 || job.state !== JobState.held) return cannotBe(job, "approved");
+  const r = approveRequest.read(c.buf, c.start, c.end);
+  if (row < 0 || r.stepEnd > r.stepStart || !isHeldForReview(s, row)) return answer(s, c, job, r);
   const refusal = s.hooks.admitApproval.first(s.jobs.flags(row), s, row);
   if (refusal !== undefined) return refusal;
   clearHold(s, row);
   s.hooks.approved.each(s.jobs.flags(row), s, row);
-  s.emitJobEvent(EventType.approved, row, releaseHeld(s, row));
+  s.emitJobEvent(EventType.approved, row);
   explainEvent(s, c);
+  endHold(s, row);
   if (s.needsResponse) respondWithStatus(s.out, jobStateNames[s.jobs.state(row)]);
   return undefined;
+}
+
+const approveRequest = new ApproveJobRequestReader();
+
+type Decision = ApproveJobRequestReader | RejectJobRequestReader;
+
+/**
+ * Approves or rejects a question that a job has asked, and the job continues either way. A bulk operation answers only the
+ * questions that hold their jobs, because its preview shows no others.
+ */
+function answer(s: State, c: Command, job: TargetJob, r: Decision): Refusal | undefined {
+  const { row, state } = job;
+  const step = textOf(r.buf, r.stepStart, r.stepEnd);
+  const approved = c.verb === Verb.APPROVE;
+  const flags = row < 0 || (c.inBulk && state !== JobState.held) ? 0 : s.jobs.flags(row);
+  const answered = s.hooks.answer.first(flags, s, row, { step, approved, note: c.bulkNote ?? note(r) });
+  if (isRefusal(answered)) return answered;
+  if (answered) return s.needsResponse ? void respondWithStatus(s.out, jobStateNames[s.jobs.state(row)]) : undefined;
+  if (step === "" || state === 0) return cannotBe(job, approved ? "approved" : "rejected");
+  const message = `Job "${job.id}" has no open question in step ${quoted(step)}. The question has not been asked yet, was already answered, or has timed out.`;
+  return refuse("WRONG_STATE", message, { field: "step" });
+}
+
+/** Lets a held job run, or lets it go on waiting if it is suspended. */
+function endHold(s: State, row: number): void {
+  if (s.jobs.hasFlag(row, suspendedFlag)) suspend(s, row);
+  else releaseHeld(s, row);
 }
 
 export function clearHold(s: State, row: number): void {
@@ -236,7 +290,8 @@ function reject(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row } = job;
   const r = rejectRequest.read(c.buf, c.start, c.end);
-  if (row < 0 || job.state !== JobState.held) return r.revise ? cannotBeRevised(job) : cannotBe(job, "rejected");
+  if (row < 0 || r.stepEnd > r.stepStart || !isHeldForReview(s, row))
+    return r.revise ? cannotBeRevised(job) : answer(s, c, job, r);
   if (r.revise) {
     const content = r.payloadJsonEnd + r.checkpointJsonEnd + r.noteEnd > 0;
     if (!content)
@@ -253,6 +308,10 @@ function reject(s: State, c: Command): Refusal | undefined {
 
 function cannotBeRevised(job: TargetJob): Refusal {
   if (job.state === 0) return jobNotFound(job);
+  if (job.state === JobState.held)
+    return wrongState(
+      `Job "${job.id}" is waiting for an answer, so it cannot be sent back for revision. Reject its question with a note instead.`,
+    );
   return wrongState(`Job "${job.id}" is ${jobStateNames[job.state]}. Only a held job can be sent back for revision.`);
 }
 
@@ -291,11 +350,12 @@ function revise(s: State, row: number, r: RejectJobRequestReader): void {
   if (r.payloadJsonEnd > r.payloadJsonStart)
     replacePayload(s, row, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
   s.hooks.revised.each(jobs.flags(row), s, row);
-  s.emitJobEvent(EventType.revised, row, releaseHeld(s, row));
+  s.emitJobEvent(EventType.revised, row);
   s.events.setReason(r.buf, r.noteStart, r.noteEnd);
+  endHold(s, row);
 }
 
-function note(r: RejectJobRequestReader): Uint8Array {
+function note(r: Decision): Uint8Array {
   return r.buf.slice(r.noteStart, cutText(r.buf, r.noteStart, r.noteEnd, noteBytesMax));
 }
 

@@ -1,5 +1,6 @@
-// A batch of acks, a frame or a heartbeat stops after some items if they are too much work for one command. Its response
-// then covers only those items. The leader logs the remainder as another command, and joins the responses for the caller.
+// A batch of acks, a frame, a heartbeat or a write of steps stops after some items if they are too much work for one
+// command. Its response then covers only those items. The leader logs the remainder as another command,
+// and joins the responses for the caller.
 
 import {
   beginMessage,
@@ -11,6 +12,7 @@ import {
   Writer,
 } from "@corvo/gen/corvo/fast/runtime.js";
 import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { WriteStepsRequestReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
   AckBatchRequestReader,
   AckBatchResponseReader,
@@ -46,6 +48,7 @@ const leadersFlags = commandFlags.finishedJob | commandFlags.dependent | command
 const batch = new AckBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const beat = new HeartbeatRequestReader();
+const steps = new WriteStepsRequestReader();
 const batchAnswer = new AckBatchResponseReader();
 const frameAnswer = new LifecycleStreamResponseReader();
 const beatAnswer = new HeartbeatResponseReader();
@@ -58,6 +61,7 @@ const timestamp = new TimestampReader();
 export function remainderOf(logged: CommandReader, c: Command, done: number): Remainder {
   const w = new Writer(c.end - c.start + 64);
   if (c.verb === Verb.HEARTBEAT) putOtherJobs(w, c, done);
+  else if (c.verb === Verb.WRITE_STEPS) putRaw(w, c.buf, steps.read(c.buf, c.start, c.end).updatesEnd[done - 1], c.end);
   else putOtherAcks(w, c, done);
   putNextRequestId(w, c.buf, c.start, c.end);
   const { buf, requestHashStart, requestHashEnd } = logged;
@@ -111,6 +115,7 @@ export function joinedResponses(verb: number, answers: readonly Uint8Array[]): U
   const w = new Writer(4096);
   if (verb === Verb.HEARTBEAT) joinHeartbeats(w, answers);
   else if (verb === Verb.LIFECYCLE) joinFrames(w, answers);
+  else if (verb === Verb.WRITE_STEPS) for (const answer of answers) append(w, answer);
   else joinAcks(w, answers, batchAnswer, AckBatchResponseTag);
   return w.view();
 }

@@ -93,11 +93,15 @@ function destroy(s: State, queue: Queue): void {
   s.hash.mix(Hashed.destroyed, queue.serial, 0);
 }
 
+/** A job can own thousands of records. Freeing this many of them counts as freeing another job. */
+const recordsOfSweptJob = 32;
+
 /** Frees some jobs of cleared and deleted queues. */
 export function sweepGarbage(s: State): void {
   if (s.garbage.isEmpty) return;
   const { jobs } = s;
   s.garbage.sweep(jobs, s.queues, sweepJobsMax, (row) => {
+    const recordsBefore = s.entities.used;
     announceEnd(s, row, 0, undefined);
     interruptWorker(s, row);
     const state = jobs.state(row);
@@ -108,6 +112,7 @@ export function sweepGarbage(s: State): void {
     if (s.feed?.isChanged(row)) s.feed.deleted(jobs.seq(row));
     addTombstone(s, jobs.seq(row));
     freeJob(s, row);
+    return Math.floor(Math.max(0, recordsBefore - s.entities.used) / recordsOfSweptJob);
   });
   s.deferred.sort((a, b) => (a.rank ?? 0) - (b.rank ?? 0));
   runDeferred(s);

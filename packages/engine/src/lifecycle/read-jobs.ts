@@ -22,6 +22,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { priorityOf } from "./enqueue.js";
 import { baseDelayMs, maxDelayMs } from "./fail.js";
+import { suspendedFlag } from "./suspension.js";
 
 /** One failed attempt of a job. */
 export interface FailureRecord {
@@ -82,6 +83,11 @@ export interface JobRecord {
   scheduledMs: number;
   expireMs: number;
   parentId: string;
+  /** The name of the parent's step that enqueued the job. */
+  parentStep: string;
+  stepCount: number;
+  /** Whether the job is waiting for its steps without occupying a worker. */
+  suspended: boolean;
   batchId: string;
   chainId: string;
   /** The job's index in its chain, if it is a step of one. */
@@ -147,6 +153,8 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   addTexts(s, record, document);
   record.queue = nameFor(tenant, queue);
   record.attempt = jobs.attempt(row);
+  record.stepCount = s.hooks.countSteps.first(jobs.flags(row), s, row) ?? 0;
+  record.suspended = jobs.hasFlag(row, suspendedFlag);
   record.startedMs = jobs.startedMs(row);
   record.failedMs = jobs.failedMs(row);
   record.expireMs = Math.abs(jobs.expireMs(row));
@@ -206,6 +214,7 @@ function recordIn(s: State, tenant: Tenant, queue: Queue, bytes: Uint8Array): Jo
   addTexts(s, record, bytes.slice(r.documentStart, r.documentEnd));
   record.queue = nameFor(tenant, queue);
   record.attempt = r.attempt;
+  record.stepCount = s.hooks.countSteps.first(r.jobFlags, s, r) ?? 0;
   record.startedMs = r.startedMs;
   record.failedMs = r.failedMs;
   record.expireMs = r.expireMs;
@@ -259,6 +268,9 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     scheduledMs: 0,
     expireMs: 0,
     parentId: textOf(source, r.parentIdStart, r.parentIdEnd),
+    parentStep: "",
+    stepCount: 0,
+    suspended: false,
     batchId: textOf(source, r.batchIdStart, r.batchIdEnd),
     chainId: chainNameFor(shown.s, shown.tenant, shown.home, textOf(source, r.chainIdStart, r.chainIdEnd)),
     chainStep: r.hasChainStep ? r.chainStep : undefined,
@@ -352,6 +364,7 @@ function addDocument(record: JobRecord, source: Uint8Array, values: LazyValues):
   record.result = source.subarray(d.resultJsonStart, d.resultJsonEnd);
   record.holdReason = textOf(source, d.holdReasonStart, d.holdReasonEnd);
   record.heldMs = d.heldAtMs;
+  record.parentStep = textOf(source, d.parentStepStart, d.parentStepEnd);
   record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
   record.revisions = d.revisions;
   record.releases = d.releases;

@@ -166,7 +166,7 @@ function moveJobs(s: State, ms: number): void {
     else if (
       state === JobState.retrying ||
       state === JobState.pending ||
-      (state === JobState.scheduled && isDelayed(s, row)) ||
+      (jobs.waitsForTime(row) && isDelayed(s, row)) ||
       (state === JobState.held && jobs.dueMs(row) !== 0 && (jobs.failedMs(row) !== 0 || isDelayed(s, row)))
     )
       jobs.setDueMs(row, moved(jobs.dueMs(row), ms));

@@ -6,6 +6,7 @@ import type { ClientVerb } from "../verbs.js";
 import { validateEnqueue, validateEnqueueBatch, validateEnqueueWebhook } from "./enqueue.js";
 import { validateHeartbeat } from "./heartbeat.js";
 import { messageValidator } from "./message-rules.js";
+import { validateWriteSteps } from "./steps.js";
 import type { Validator } from "./validate-request.js";
 import * as worker from "./worker-requests.js";
 
@@ -32,6 +33,7 @@ const hotValidators: Partial<Record<ClientVerb, Validator>> = {
   [Verb.STEP]: worker.validateStep,
   [Verb.RELEASE]: worker.validateRelease,
   [Verb.HEARTBEAT]: validateHeartbeat,
+  [Verb.WRITE_STEPS]: validateWriteSteps,
 };
 
 const rules: CommandRule[] = [];

@@ -6,7 +6,7 @@ import { type DescMessage, fromBinary, type Message, type MessageShape, toBinary
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { PutLimitRequestSchema, SetLimitKeyRequestSchema } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { AppendOutputRequestSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
@@ -14,6 +14,7 @@ import {
   type PutScheduleRequest,
   PutScheduleRequestSchema,
 } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { SignalJobRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { SetRetentionRequestSchema } from "@corvo/gen/corvo/v1/storage_pb.js";
 import { SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -27,7 +28,7 @@ import { FieldLimits } from "./field-limits.js";
 import { followUpFlowViolation } from "./flow.js";
 import { urlViolation } from "./urls.js";
 import { decodeRequest, defaultOptions, type ValidationOptions, type Validator } from "./validate-request.js";
-import { aboutField, invalid, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
+import { aboutField, conflict, invalid, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
 
 const fieldLimits = new FieldLimits();
 
@@ -53,7 +54,17 @@ function rule<Desc extends DescMessage>(schema: Desc, check: Rule<MessageShape<D
 }
 
 const messageRules = new Map([
-  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson }) => {
+  rule(RetryJobRequestSchema, ({ fromStep, fromStart }) =>
+    fromStep !== "" && fromStart ? conflict("from_step", "from_start") : undefined,
+  ),
+  rule(SignalJobRequestSchema, ({ jobId, queue, uniqueKey }) => {
+    if (jobId !== "") return queue + uniqueKey === "" ? undefined : conflict(queue ? "queue" : "unique_key", "job_id");
+    if (queue !== "" && uniqueKey !== "") return undefined;
+    const field = queue ? "unique_key" : uniqueKey ? "queue" : "job_id";
+    return violation("REQUIRED", field, 'Identify the job either by "job_id", or by both "queue" and "unique_key".');
+  }),
+  rule(RejectJobRequestSchema, ({ revise, step, payloadJson, checkpointJson }) => {
+    if (revise && step !== "") return conflict("revise", "step");
     if (revise || (payloadJson === "" && checkpointJson === "")) return undefined;
     const field = payloadJson !== "" ? "payload_json" : "checkpoint_json";
     const remedy = 'Set "revise" to run the job again with this change, or remove the field.';

@@ -3,23 +3,16 @@
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
-import {
-  LifecycleStreamRequestSchema,
-  LifecycleStreamResponseSchema,
-  WorkerService,
-} from "@corvo/gen/corvo/v1/worker_pb.js";
-import { FrameCheck, type Reason, type Refusal, refuse, requestHash, sleep, Verb } from "@corvo/protocol";
+import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { FrameCheck, type Refusal, refuse, requestHash, sleep, Verb } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
 import {
-  accessOf,
   type BidiHandler,
   type BidiStream,
   type Call,
   hasRoomForResponse,
   isSingleExchange,
   type MessageSink,
-  type RpcError,
-  restExtensions,
 } from "@corvo/transport";
 import { fullName } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
@@ -27,8 +20,9 @@ import type { Cluster } from "../../cluster/cluster.js";
 import { hostCheck } from "../../features/webhooks/addresses.js";
 import { namespaceOf } from "../../features/workers/worker-registry.js";
 import type { StreamCounters } from "../../monitoring/metrics/metrics.js";
+import { enqueueDenial, enqueueRefusal } from "../../rpc/admission.js";
 import { toCommand } from "../../rpc/commands.js";
-import { callerOf, namespaceName, namespaceOfJobs, readsOf } from "../../rpc/context.js";
+import { callerOf, namespaceName, readsOf } from "../../rpc/context.js";
 import { checkedJson } from "../../rpc/long-requests.js";
 import { frameWithTrace, traceparentOf, tracing } from "../../tracing/carry.js";
 import { toRpcError } from "../../util/messages.js";
@@ -380,10 +374,6 @@ class LifecycleStream implements BidiStream {
   }
 }
 
-const enqueueAccess = accessOf(WorkerService.method.enqueue, restExtensions);
-const asRefusal = ({ reason, message, more }: RpcError): Refusal =>
-  refuse(reason as Reason, message, { retryAfterMs: more.retryAfterMs });
-
 const rejectedBefore = refuse(
   "REQUEST_ID_REUSED",
   "These jobs were not enqueued, because the server has already processed a request with this `retry_id` without them. Send them again with a new `retry_id`.",
@@ -394,16 +384,11 @@ const rejectedBefore = refuse(
  * single enqueue needs: the permission, room in the caller's rate limit, and room in memory and on disk. A retried
  * frame is treated as it was the first time, so that it gets its first response.
  */
-function rejectsJobsOf(
-  { replica, guard }: NativeDeps,
-  call: Call,
-  frame: Uint8Array,
-  jobs: number,
-): Refusal | undefined {
-  const who = principalOf(call);
-  if (who && !who.identity.may(enqueueAccess)) return asRefusal(guard.denyPart(call, enqueueAccess));
-  const limited = who && guard.limits.spend(who, enqueueAccess, jobs, (name) => call.header(name), call.peer);
-  const full = (limited && asRefusal(limited)) ?? replica.rejectsNewWork(namespaceOfJobs(call));
+function rejectsJobsOf(deps: NativeDeps, call: Call, frame: Uint8Array, jobs: number): Refusal | undefined {
+  const denied = enqueueDenial(deps, call);
+  if (denied !== undefined) return denied;
+  const full = enqueueRefusal(deps, call, jobs);
+  const { replica } = deps;
   const { namespace } = callerOf(call);
   if (!replica.engine.remembers(Verb.LIFECYCLE, namespace, frame)) return full;
   const hash = requestHash(LifecycleStreamRequestSchema, frame);

@@ -3,13 +3,13 @@
 
 import type { IterationInfo } from "@corvo/engine";
 import { AgentService, IterationSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
-import { parseJobId, toMessage } from "@corvo/protocol";
+import { toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { commands } from "../../rpc/commands.js";
-import { readsOf } from "../../rpc/context.js";
-import { jobNotFound, readFinished, withWarmValues } from "../../rpc/find-job.js";
+import { callerOf, readsOf } from "../../rpc/context.js";
+import { jobNotFound, queryJob, withWarmValues } from "../../rpc/find-job.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
@@ -43,23 +43,9 @@ export const agentService = (deps: ServiceDeps): Handlers<typeof AgentService> =
   };
 };
 
-/**
- * Returns the iterations of a live or finished job. It tries again if the job changes while the archive is being read.
- */
-async function iterationsOf(deps: ServiceDeps, call: Call, jobId: string): Promise<IterationInfo[] | undefined> {
-  const id = parseJobId(jobId);
-  if (!id) return undefined;
-  for (let attempt = 0; attempt < 5; attempt++) {
-    const engine = readsOf(deps, call);
-    const live = engine.liveIterations(id);
-    if (live) return live;
-    const seq = engine.finishedSeq(id);
-    if (seq === undefined) return undefined;
-    const index = engine.appliedIndex;
-    const found = await readFinished(deps, seq);
-    const record = found && engine.readArchived(found.bytes, found.place);
-    if (record) return record.id === jobId ? engine.archivedIterations(found.bytes) : undefined;
-    if (engine.appliedIndex === index) return undefined;
-  }
-  return undefined;
+function iterationsOf(deps: ServiceDeps, call: Call, jobId: string): Promise<IterationInfo[] | undefined> {
+  return queryJob(deps, () => callerOf(call), jobId, {
+    live: (engine, id) => engine.liveIterations(id),
+    archived: (engine, bytes) => engine.archivedIterations(bytes),
+  });
 }

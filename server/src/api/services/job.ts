@@ -66,9 +66,6 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
     ),
     waitingFor: waits > 0 ? (await dependencies(deps, call, record)).filter(({ met }) => !met) : [],
     artifacts: artifactsOf(record),
-    stepCount: 0,
-    parentStep: "",
-    suspended: false,
   });
 }
 

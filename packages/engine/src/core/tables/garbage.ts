@@ -32,13 +32,16 @@ export class Garbage {
     if (list < priorities) queue.order(list).reset();
   }
 
-  /** Frees up to `max` rows, and recycles the numbers of destroyed queues that have no rows left. */
-  sweep(jobs: JobTable, queues: Queues, max: number, free: (row: number) => void): void {
+  /**
+   * Frees up to `max` rows, and recycles the numbers of destroyed queues that have no rows left. `free` returns how many
+   * further rows its work is worth.
+   */
+  sweep(jobs: JobTable, queues: Queues, max: number, free: (row: number) => number): void {
     for (let left = max; left > 0 && this.at < this.lists.length; left--) {
       const row = this.lists[this.at];
       this.lists[this.at] = jobs.next(row);
       jobs.keep(row);
-      free(row);
+      left -= free(row);
       this.rows--;
       if (this.lists[this.at] !== -1) continue;
       this.at++;

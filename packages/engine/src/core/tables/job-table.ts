@@ -61,12 +61,12 @@ enum I {
   request = 24,
   document = 25,
   epoch = 26,
-  /** The flags are the upper 16 bits. The lower 16 bits are the two bytes of `B`. */
+  /** The flags are the upper 20 bits. Below them are the byte `B.priority` and four bits for the state. */
   flags = 27,
 }
 enum B {
-  state = 108,
-  priority = 109,
+  priority = 108,
+  state = 109,
 }
 /** The integers that follow the bytes. */
 enum I2 {
@@ -143,7 +143,7 @@ export class JobTable extends Pages {
   /** Rebuilds the list of free rows after a snapshot was loaded. */
   /** The table never shrinks, but the snapshots should after a backlog has drained. */
   override isUnused(page: Uint8Array): boolean {
-    for (let at = B.state; at < page.length; at += strideBytes) if (page[at] !== 0) return false;
+    for (let at = B.state; at < page.length; at += strideBytes) if ((page[at] & stateMask) !== 0) return false;
     return true;
   }
 
@@ -171,7 +171,7 @@ export class JobTable extends Pages {
   /**
    * The meaning of this time depends on the job's state:
    * - For an active job, it is when the lease expires, in serving time.
-   * - For a scheduled or retrying job, it is when the job is due, in Unix milliseconds.
+   * - For a scheduled or retrying job, it is when the job is due, in Unix milliseconds. It is 0 while the job is suspended.
    * - For a pending job, it is when the job became pending.
    * - For a held job, it is when the job was due before the hold, or 0 if it was not waiting for a time.
    */
@@ -180,6 +180,12 @@ export class JobTable extends Pages {
   }
   setDueMs(row: number, value: number): void {
     this.f64[row >>> 10][(row & 1023) * doubles + F.dueMs] = value;
+  }
+
+  /** Reports whether the job is scheduled or retrying, and has a time at which it becomes pending. */
+  waitsForTime(row: number): boolean {
+    const state = this.state(row);
+    return state === JobState.retrying || (state === JobState.scheduled && this.dueMs(row) !== 0);
   }
 
   /** The fencing token of the job's latest lease, or 0 if the job was never leased. */
@@ -334,26 +340,28 @@ export class JobTable extends Pages {
 
   /** Says which features apply to the job. See `jobFlag`. It is 0 for a plain job. */
   flags(row: number): number {
-    return this.i32[row >>> 10][(row & 1023) * integers + I.flags] >>> 16;
+    return this.i32[row >>> 10][(row & 1023) * integers + I.flags] >>> flagsShift;
   }
   hasFlag(row: number, flag: number): boolean {
     return (this.flags(row) & flag) !== 0;
   }
   setFlag(row: number, flag: number): void {
     this.keep(row);
-    this.i32[row >>> 10][(row & 1023) * integers + I.flags] |= flag << 16;
+    this.i32[row >>> 10][(row & 1023) * integers + I.flags] |= flag << flagsShift;
   }
   clearFlag(row: number, flag: number): void {
     this.keep(row);
-    this.i32[row >>> 10][(row & 1023) * integers + I.flags] &= ~(flag << 16);
+    this.i32[row >>> 10][(row & 1023) * integers + I.flags] &= ~(flag << flagsShift);
   }
 
   /** A value of `JobState`, or 0 if the row is free. */
   state(row: number): number {
-    return this.u8[row >>> 10][(row & 1023) * strideBytes + B.state];
+    return this.u8[row >>> 10][(row & 1023) * strideBytes + B.state] & stateMask;
   }
   setState(row: number, value: number): void {
-    this.u8[row >>> 10][(row & 1023) * strideBytes + B.state] = value;
+    const page = this.u8[row >>> 10];
+    const at = (row & 1023) * strideBytes + B.state;
+    page[at] = (page[at] & ~stateMask) | value;
   }
 
   /** The priority is 0 for critical, 1 for high, 2 for normal, and 3 to 9 for lower priorities. */
@@ -401,3 +409,5 @@ export class JobTable extends Pages {
 const History = { revived: 16, suspicion: 96, values: 128 } as const;
 const suspicionShift = 5;
 const priorityMask = 15;
+const stateMask = 15;
+const flagsShift = 12;

@@ -31,7 +31,7 @@ import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
 import { serverTenant, type Tenant, tenantOfCaller, writtenNameFor } from "../../core/tenant.js";
-import { findTargetJob } from "../../lifecycle/job-commands.js";
+import { findTargetJob, mayCancel } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
 
 /** States of a task. */
@@ -161,7 +161,7 @@ export const bulk = defineFeature({
     /** Reports whether a held job can be cancelled. Most held jobs have to be rejected instead. */
     mayCancelHeldJob(s, _tenant, seq: number): boolean {
       const row = liveJobRow(s, seq);
-      return row !== -1 && s.hooks.mayCancelHeldJob.first(s.jobs.flags(row), s, row) === true;
+      return row !== -1 && mayCancel(s, row);
     },
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>
@@ -246,6 +246,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
     s.tenant = task.allNamespaces ? serverTenant : tenantOfCaller(0, task.namespace, task.load().queueScope);
   s.needsResponse = false;
   s.command = single;
+  single.bulkNote = r.buf.slice(r.noteStart, r.noteEnd);
   const positions = new Int32Array(r.itemsCount).fill(-1);
   for (let i = 0; i < r.itemsCount; i++) {
     try {

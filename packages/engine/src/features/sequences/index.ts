@@ -15,7 +15,7 @@ import { updateFacts } from "../../core/document.js";
 import { defineFeature } from "../../core/feature.js";
 import { resetParking, timesParked } from "../../core/lists.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
-import { isVisible, liveJobRow } from "../../core/resolve.js";
+import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
@@ -124,6 +124,13 @@ function optionsOf({ buf, hasFlow, flowStart, flowEnd }: EnqueueRequestReader): 
 
 function storedOptions(s: State, row: number): SequenceReader {
   return optionsOf(s.readRequest(row, request))!;
+}
+
+/** Reports whether a new job would join the sequence of an unfinished job, and so start only after that job. */
+export function joinsSequenceOf(s: State, row: number, r: EnqueueRequestReader): boolean {
+  const options = s.jobs.hasFlag(row, inSequence) ? optionsOf(r) : undefined;
+  if (options === undefined || findQueue(s, r.buf, r.queueStart, r.queueEnd) !== s.queueOfJob(row)) return false;
+  return textOf(keyOf(options)) === textOf(keyOf(storedOptions(s, row)));
 }
 
 function isImport(s: State): boolean {

@@ -117,6 +117,11 @@ export function uniqueKeyHolder(s: State, queue: Queue, r: EnqueueRequestReader)
   return r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
 }
 
+/** Returns the job that holds a unique key in this queue. The job may have completed or moved to another queue. */
+export function holderOfKey(s: State, queue: Queue, key: Uint8Array): JobRef | undefined {
+  return holderOf(s, queue.serial, key);
+}
+
 function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined {
   const table = locks.of(s);
   const lock = table.find(scope, key);

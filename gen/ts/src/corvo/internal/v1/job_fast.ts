@@ -47,6 +47,8 @@ export class JobDocumentReader extends Reader {
   releases = -0;
   releaseReasonStart = 0;
   releaseReasonEnd = 0;
+  parentStepStart = 0;
+  parentStepEnd = 0;
   heldAtMs = -0;
   heldAtMsLo = -0;
   heldAtMsHi = -0;
@@ -89,6 +91,8 @@ export class JobDocumentReader extends Reader {
     this.releases = 0;
     this.releaseReasonStart = 0;
     this.releaseReasonEnd = 0;
+    this.parentStepStart = 0;
+    this.parentStepEnd = 0;
     this.heldAtMs = 0;
     this.heldAtMsLo = 0;
     this.heldAtMsHi = 0;
@@ -473,6 +477,24 @@ export class JobDocumentReader extends Reader {
           this.releaseReasonEnd = pos += n;
           break;
         }
+        case 38: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.parentStepEnd !== 0) this.hasUnknown = true;
+          this.parentStepStart = pos;
+          this.parentStepEnd = pos += n;
+          break;
+        }
         case 40: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8192) !== 0) this.hasUnknown = true;
@@ -524,6 +546,7 @@ export const JobDocumentTag = {
   leaseLost: 248,
   releases: 256,
   releaseReason: 266,
+  parentStep: 306,
   heldAtMs: 320,
 } as const;
 
@@ -550,6 +573,7 @@ export interface JobDocumentInit {
   leaseLost?: number;
   releases?: number;
   releaseReason?: string | Uint8Array;
+  parentStep?: string | Uint8Array;
   heldAtMs?: number | bigint;
 }
 
@@ -583,6 +607,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.leaseLost !== undefined && init.leaseLost !== 0) putUint32(w, 248, init.leaseLost);
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
+  if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
   if (init.heldAtMs !== undefined && init.heldAtMs != 0) putInt64OrBigInt(w, 320, init.heldAtMs);
 }
 

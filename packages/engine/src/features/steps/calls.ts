@@ -1,0 +1,169 @@
+// Steps that enqueue a child job. The child knows its parent's ID and the step's name, and its outcome finishes that step.
+// When the parent finishes first, its open steps and their children are cancelled.
+
+import { beginMessage, endMessage, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import {
+  EnqueueBatchRequestReader,
+  EnqueueBatchRequestTag,
+  EnqueueRequestReader,
+  EnqueueRequestTag,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { defer } from "../../core/command.js";
+import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
+import { perEntry } from "../../core/feature.js";
+import { writtenBytesMax } from "../../core/limits.js";
+import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
+import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import { storeValue } from "../../core/values.js";
+import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
+import { checkJobs } from "../../lifecycle/enqueue-list.js";
+import { textBytes } from "../../lifecycle/fetch.js";
+import { cancelJob } from "../../lifecycle/finish.js";
+import { joinsSequenceOf } from "../sequences/index.js";
+import { finishStep } from "./finish.js";
+import { stopListening } from "./listeners.js";
+import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
+import { findJournal, findRun, orphanTable, type Run, stepsOf, usesSteps } from "./tables.js";
+
+export interface Call {
+  /** The child's encoded `EnqueueRequest`. */
+  job: Uint8Array;
+  detached: boolean;
+}
+
+const w = new Writer(4096);
+const request = new EnqueueRequestReader();
+const list = new EnqueueBatchRequestReader();
+
+function putChild(parentId: string, { job }: Call): void {
+  putRaw(w, job, 0, job.length);
+  putText(w, EnqueueRequestTag.parentId, parentId);
+}
+
+/** Returns why a job cannot enqueue all of these children, which are listed by the names of their steps. */
+export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, Call>): Refusal | undefined {
+  if (calls.size === 0) return undefined;
+  const parentId = s.jobId(row);
+  w.reset();
+  for (const [name, call] of calls) {
+    if (!call.detached && joinsSequenceOf(s, row, request.read(call.job))) {
+      const message = `Step ${quoted(name)}: the child would never start, because it is behind its parent in the same sequence. Use another queue or sequence key, or detach the child.`;
+      return refuse("INVALID_VALUE", message, { field: "call.job.flow.sequence" });
+    }
+    const at = beginMessage(w, EnqueueBatchRequestTag.jobs, call.job.length);
+    putChild(parentId, call);
+    endMessage(w, at);
+  }
+  // Features count the jobs of one list per command, and the lists of earlier updates have been added or rejected by now.
+  s.commandValues.length = 0;
+  const checked = checkJobs(s, list.read(w.view()));
+  if (!isRefusal(checked)) return undefined;
+  const names = [...calls.keys()];
+  return {
+    ...checked,
+    message: checked.message.replace(/^job (\d+)/, (_, i) => `Step ${quoted(names[i])}`),
+    field: checked.field?.replace(/^jobs\[\d+\]/, "call.job").replace(/\.$/, ""),
+  };
+}
+
+/** Records a new call, and enqueues its child, which `callsRefusal` has accepted. */
+export function startCall(run: Run, name: string, afterVersion: number, call: Call): void {
+  const { s, row } = run;
+  w.reset();
+  putChild(s.jobId(row), call);
+  const child = insertPrevalidated(s, request.read(w.view()));
+  const childJobId = isRefusal(child) ? "" : formatJobId(child.createdMs, child.seq);
+  const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, childJobId, detached: call.detached });
+  // Validation rejects the options that lead here, but a bad log entry must not leave the parent waiting.
+  if (isRefusal(child) || child.outcome > EnqueueOutcome.scheduled)
+    return finishStep(run, step, failed("CHILD_DELETED", "The child job was not enqueued."));
+  step.childSeq = child.seq;
+  const childRow = liveJobRow(s, child.seq);
+  s.jobs.setFlag(childRow, usesSteps);
+  updateFacts(s, childRow, { parentStep: encodeUtf8(name) });
+}
+
+function failed(errorReason: string, error: string | Uint8Array): StepRecordInit {
+  return { state: StepState.FAILED, errorReason, error };
+}
+
+/** Passes the outcome of a job that is finishing, or being deleted, to the step that enqueued it, if there is one. */
+export function reportToParent(
+  s: State,
+  row: number,
+  state: FinishedState | 0,
+  change: DocumentEdit | undefined,
+): void {
+  const d = readDocument(s, row);
+  if (d.parentStepEnd === 0) return;
+  const name = textOf(d.buf, d.parentStepStart, d.parentStepEnd);
+  const { buf, parentIdStart, parentIdEnd } = s.readRequest(row, request);
+  const parentId = buf.slice(parentIdStart, parentIdEnd);
+  const seq = s.jobs.seq(row);
+  const text = change === undefined ? noBytes : resultOrError(state, change);
+  const finishCall = (): void => {
+    const parent = findJob(s, parentId, 0, parentId.length);
+    const run = parent < 0 ? undefined : findRun(s, parent);
+    const step = findStep(run, name);
+    // After a retry of the parent, a step with the same name can have another child.
+    if (run && step?.isOpen && step.childSeq === seq) finishStep(run, step, outcomeOfChild(run, state, text));
+  };
+  defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
+}
+
+/** The child keeps its whole error, and the step gets this much of it. */
+const errorBytesMax = 1024;
+
+/** Returns a part of the current command, which stays valid until the command's deferred work has run. */
+function resultOrError(state: number, change: DocumentEdit): Uint8Array {
+  const { source } = change;
+  if (state === JobState.completed) return source.subarray(change.resultStart, change.resultEnd);
+  const error = change.error ?? source.subarray(change.errorStart, change.errorEnd);
+  return error.subarray(0, cutText(error, 0, error.length, errorBytesMax));
+}
+
+function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): StepRecordInit {
+  if (state === 0) return failed("CHILD_DELETED", "The child job was deleted.");
+  if (state === JobState.cancelled) return failed("CHILD_CANCELLED", "The child job was cancelled.");
+  const fits = hasRoom(run, countedSize(text.length));
+  if (state === JobState.dead) return failed("CHILD_DEAD", fits && text.length > 0 ? text : "The child job is dead.");
+  if (fits || text.length === 0) return { state: StepState.COMPLETED, resultJson: storeValue(run.s, run.row, text) };
+  return failed("TOO_LARGE", `With the child's result, the job's steps would exceed ${limits.stepsBytesMax} bytes.`);
+}
+
+/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
+export function cancelOpenSteps(run: Run): void {
+  const { s, journal } = run;
+  s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
+  for (const step of stepsOf(s, journal)) {
+    if (!step.isOpen) continue;
+    stopListening(run, step);
+    changeStep(run, step, { state: StepState.CANCELLED });
+    const { childSeq, namespace } = step;
+    if (childSeq !== 0 && !readStep(step).detached)
+      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq) });
+  }
+}
+
+/** A tree of children can have any size, so one entry cancels only this much of it, and leaves the rest to timers. */
+const cancelBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
+
+function cancelNowOrLater(s: State, seq: number): void {
+  const row = liveJobRow(s, seq);
+  if (row === -1) return;
+  const budget = cancelBudget(s);
+  const journal = findJournal(s, row);
+  budget.bytes -= textBytes(s, row) + (journal ? journal.size + journal.steps * workOfRow : 0);
+  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq);
+  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, dueMs: Math.max(1, s.logTimeMs) });
+}
+
+export function cancelOrphan(s: State, seq: number): void {
+  const row = liveJobRow(s, seq);
+  if (row !== -1 && isVisible(s, row)) cancelJob(s, row, "its parent no longer waits for it");
+}

@@ -1,0 +1,53 @@
+// What happens when a step finishes: the waits for it complete, the job's attempts start again, and a suspended job
+// resumes once enough of the steps that it waits for have finished.
+
+import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { readDocument, updateFacts } from "../../core/document.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { askingFlag, resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
+import { isInTime, oldestWait, stopListening } from "./listeners.js";
+import { changeStep, nameOf, readStep } from "./records.js";
+import type { Run, Step } from "./tables.js";
+
+export function timedOut(): StepRecordInit {
+  return { state: StepState.COMPLETED, trigger: WaitTrigger.TIMEOUT };
+}
+
+export function triggeredByStep(triggerName: string): StepRecordInit {
+  return { state: StepState.COMPLETED, trigger: WaitTrigger.STEP, triggerName };
+}
+
+/** Finishes an open step. `outcome` has its new state and the other fields that change. */
+export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void {
+  const { s, row, journal } = run;
+  const isQuestion = readStep(step).questionEnd > 0;
+  const finished = [close(run, step, outcome)];
+  // Waits can wait for other waits, so the list grows during the loop.
+  for (const name of finished)
+    for (let wait = oldestWait(run, `step:${name}`); wait; wait = oldestWait(run, `step:${name}`))
+      finished.push(close(run, wait, isInTime(run, wait) ? triggeredByStep(name) : timedOut()));
+  resetAttempts(run);
+  if (!s.jobs.hasFlag(row, suspendedFlag)) return;
+  if (journal.needed <= 0) resume(s, row);
+  else if (isQuestion && s.jobs.hasFlag(row, askingFlag)) suspend(s, row);
+}
+
+/** Writes a step's outcome, and returns its name. */
+function close(run: Run, step: Step, outcome: StepRecordInit): string {
+  if (isAwaited(run, step)) run.journal.needed--;
+  stopListening(run, step);
+  changeStep(run, step, outcome);
+  return nameOf(readStep(step));
+}
+
+/** Reports whether the job is suspended and waiting for this step, possibly among others. */
+export function isAwaited({ s, row, journal }: Run, step: Step): boolean {
+  return step.isOpen && step.suspension === journal.suspension && s.jobs.hasFlag(row, suspendedFlag);
+}
+
+/** Makes the running attempt, or else the next one, count as the job's first. */
+export function resetAttempts({ s, row }: Run): void {
+  const attemptsBefore = s.jobs.attempt(row) - (s.jobs.state(row) === JobState.active ? 1 : 0);
+  if (attemptsBefore !== readDocument(s, row).attemptsBefore) updateFacts(s, row, { attemptsBefore });
+}

@@ -1,0 +1,80 @@
+// Durable steps. A job records each step under a name, so that its handler can run again without repeating the work. A
+// step runs a function on the worker, waits for something, or calls a child job. While the job has nothing to do, it is
+// suspended and holds no worker. Start reading at `tables.ts` and `write.ts`.
+
+import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { refuse, Verb } from "@corvo/protocol";
+import { command, defineFeature, onTimer, rawCommand } from "../../core/feature.js";
+import { archivedOwnedRecords } from "../../core/owned-records.js";
+import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { cancelOpenSteps, cancelOrphan, reportToParent } from "./calls.js";
+import { explainSteps } from "./explain.js";
+import { checkSteps } from "./invariants.js";
+import { archivedSteps, currentCursor, liveSteps } from "./read.js";
+import { readStep } from "./records.js";
+import { retryRefusal, reviveSteps } from "./retry.js";
+import {
+  findJournal,
+  findRun,
+  journalTable,
+  listenerTable,
+  orphanTable,
+  signalTable,
+  startEpoch,
+  stepTable,
+  usesSteps,
+} from "./tables.js";
+import { answerQuestion, awaitedQuestion, signalJob, timeOut } from "./waits.js";
+import { writeSteps } from "./write.js";
+
+export const steps = defineFeature({
+  tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable],
+  jobFlags: [usesSteps],
+  commands: [rawCommand(Verb.WRITE_STEPS, writeSteps), command(StepService.method.signalJob, signalJob)],
+  queries: { liveSteps, archivedSteps },
+  timers: [
+    onTimer(stepTable, timeOut),
+    onTimer(orphanTable, (s, orphan) => {
+      cancelOrphan(s, orphan.seq);
+      orphan.remove();
+    }),
+  ],
+  hooks: {
+    describeLease: (s, row, out) => putCursor(s, row, out, FetchBatchJobTag.stepsCursor),
+    describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
+    countSteps: (s, job) =>
+      typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
+    awaitedQuestion(s, row) {
+      const wait = awaitedQuestion(findRun(s, row)!);
+      const r = wait && readStep(wait);
+      return r?.buf.slice(r.questionStart, r.questionEnd);
+    },
+    answer: answerQuestion,
+    admitMove(s, row, target) {
+      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
+      const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
+      return refuse("WRONG_STATE", message);
+    },
+    jobEnded(s, row, state, change) {
+      reportToParent(s, row, state, change);
+      const run = findRun(s, row);
+      if (run !== undefined) cancelOpenSteps(run);
+    },
+    jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    admitRetry: retryRefusal,
+    revived: (s, row, _request, job) => reviveSteps(s, row, job),
+    restoredFromBackup(s) {
+      for (const journal of journalTable.rows(s)) startEpoch(s, journal);
+    },
+    explainJob: explainSteps,
+    check: checkSteps,
+  },
+});
+
+function putCursor(s: State, row: number, out: Writer, tag: number): void {
+  const cursor = currentCursor(s, row);
+  if (cursor !== "") putText(out, tag, cursor);
+}

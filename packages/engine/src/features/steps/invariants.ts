@@ -1,0 +1,90 @@
+// Checks that the tables of steps agree with each other, and that something will wake every suspended job.
+
+import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
+import { isVisible, liveJobRow } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { ensure } from "../../core/tables/invariant.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { askingFlag, suspendedFlag } from "../../lifecycle/suspension.js";
+import { isAwaited } from "./finish.js";
+import { findStep, nameOf, readStep } from "./records.js";
+import {
+  findRun,
+  journalTable,
+  listenerTable,
+  listRows,
+  type Run,
+  type Step,
+  signalsOf,
+  signalTable,
+  stepsOf,
+  stepTable,
+  usesSteps,
+} from "./tables.js";
+import { awaitedQuestion } from "./waits.js";
+
+export function checkSteps(s: State): void {
+  const { jobs } = s;
+  let unowned = journalTable.count(s) + stepTable.count(s) + signalTable.count(s) + listenerTable.count(s);
+  for (let row = 0; row < jobs.rows; row++) {
+    if (jobs.state(row) === 0) continue;
+    const run = findRun(s, row);
+    if (run !== undefined) unowned -= checkJournal(run);
+    if (jobs.hasFlag(row, suspendedFlag)) {
+      ensure(run !== undefined, `row ${row} is suspended without steps`);
+      checkSuspension(run);
+    } else if (jobs.hasFlag(row, askingFlag) || (jobs.state(row) === JobState.scheduled && jobs.dueMs(row) === 0))
+      ensure(false, `row ${row} is waiting, but is not suspended`);
+  }
+  ensure(unowned === 0, `${unowned} rows of steps belong to no job`);
+}
+
+/** Returns the number of rows that belong to the journal, including its own. */
+function checkJournal(run: Run): number {
+  const { s, row, journal } = run;
+  const steps = stepsOf(s, journal);
+  const signals = signalsOf(s, journal);
+  const size = [...steps, ...signals].reduce((sum, one) => sum + one.size, 0);
+  ensure(
+    steps.length === journal.steps && signals.length === journal.signals && size === journal.size,
+    `row ${row} miscounts its steps or signals`,
+  );
+  ensure((steps.at(-1)?.version ?? 0) === journal.version, `the steps of row ${row} have the wrong version`);
+  let rows = 1 + steps.length + signals.length;
+  for (const [i, step] of steps.entries()) {
+    ensure(i === 0 || steps[i - 1].version < step.version, `step ${step.serial} is out of order`);
+    rows += checkStep(run, step);
+  }
+  return rows;
+}
+
+/** Returns the number of the step's listeners. */
+function checkStep(run: Run, step: Step): number {
+  const { s, row } = run;
+  const { serial, kind, isOpen } = step;
+  const r = readStep(step);
+  ensure(findStep(run, nameOf(r))?.serial === serial, `step ${serial} is not found by its name`);
+  const listeners = listRows(s, listenerTable, step.lastListener).length;
+  const expected = isOpen ? r.signalsCount + r.stepsCount + Math.sign(r.questionEnd) : 0;
+  ensure(listeners === expected, `step ${serial} has ${listeners} listeners, not ${expected}`);
+  if (!isVisible(s, row)) return listeners;
+  ensure((step.dueMs !== 0) === (isOpen && kind === StepKind.WAIT), `step ${serial} has the wrong timer`);
+  if (isOpen && kind === StepKind.CALL) {
+    const child = liveJobRow(s, step.childSeq);
+    ensure(child !== -1 && s.jobs.hasFlag(child, usesSteps), `step ${serial} is waiting for a child that is gone`);
+  }
+  return listeners;
+}
+
+function checkSuspension(run: Run): void {
+  const { s, row, journal } = run;
+  const awaited = stepsOf(s, journal).filter((step) => isAwaited(run, step)).length;
+  ensure(journal.needed > 0 && journal.needed <= awaited, `row ${row} waits for ${journal.needed} of ${awaited} steps`);
+  const hasQuestion = awaitedQuestion(run) !== undefined;
+  const isHeld = s.jobs.state(row) === JobState.held;
+  const isScheduled = s.jobs.state(row) === JobState.scheduled;
+  ensure(
+    s.jobs.hasFlag(row, askingFlag) ? isHeld && hasQuestion : isHeld || (isScheduled && !hasQuestion),
+    `the suspended row ${row} is in the wrong state`,
+  );
+}

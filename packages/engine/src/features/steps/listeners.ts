@@ -1,0 +1,39 @@
+// The index from a signal, a step or an answer to the open waits that it would complete.
+
+import { workOfRow } from "./records.js";
+import { keyOf, listenerTable, listRows, type Run, type Step, stepTable, type Topic } from "./tables.js";
+
+export function listen(run: Run, wait: Step, topic: Topic): void {
+  const listener = listenerTable.add(run.s, wait.namespace, keyOf(run, topic));
+  listener.step = wait.serial;
+  listener.prev = wait.lastListener;
+  wait.lastListener = listener.serial;
+  run.s.work.archivedBytes += workOfRow;
+}
+
+/** Removes a step's listeners and its timer, if it has any. */
+export function stopListening({ s }: Run, step: Step): void {
+  for (const listener of listRows(s, listenerTable, step.lastListener)) {
+    listener.remove();
+    s.work.archivedBytes += workOfRow;
+  }
+  step.lastListener = step.dueMs = 0;
+}
+
+/** Returns the oldest open wait for a topic among those that match. That is nearly always the oldest of all. */
+export function oldestWait(run: Run, topic: Topic, matches: (wait: Step) => boolean = () => true): Step | undefined {
+  const { s, journal } = run;
+  const oldest = listenerTable.find(s, journal.namespace, keyOf(run, topic));
+  const wait = oldest && stepTable.bySerial(s, oldest.step);
+  if (wait === undefined || matches(wait)) return wait;
+  const all = listenerTable.findAll(s, journal.namespace, keyOf(run, topic));
+  s.work.archivedBytes += all.length * workOfSkippedWait;
+  return all.map(({ step }) => stepTable.bySerial(s, step)!).find(matches);
+}
+
+const workOfSkippedWait = 16;
+
+/** Reports whether a wait's deadline is still ahead. Anything that arrives later is too late, even before the next tick. */
+export function isInTime({ s }: Run, wait: Step): boolean {
+  return wait.dueMs > s.logTimeMs;
+}

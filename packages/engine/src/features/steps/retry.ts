@@ -1,0 +1,87 @@
+// Decides which steps a finished job keeps when it runs again. A step follows another one if that one had finished when
+// the worker started the step. A failure that something follows was handled by the job, so by default it is kept.
+
+import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { archivedOwnedRecords } from "../../core/owned-records.js";
+import type { State } from "../../core/state.js";
+import { textOf } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
+import { retryOptions } from "../../lifecycle/job-commands.js";
+import { cancelOpenSteps } from "./calls.js";
+import { addSignal, insertStep, nameOf, timestampMs } from "./records.js";
+import { findOrAddRun, type Run, signalTable, startEpoch, stepsOf, stepTable, usesSteps } from "./tables.js";
+
+const record = new StepRecordReader();
+const unread = new UnreadSignalReader();
+
+export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefined {
+  const { fromStep } = retryOptions(s.command);
+  if (fromStep === "" || findRecord(archivedOwnedRecords(stepTable, job), fromStep) !== undefined) return undefined;
+  const id = formatJobId(job.createdMs, job.seq);
+  const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo steps ${id}\` to list its steps.`;
+  return refuse("NOT_FOUND", message, { field: "from_step" });
+}
+
+function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | undefined {
+  return steps.find((bytes) => nameOf(record.read(bytes)) === name);
+}
+
+/** Returns a test for the completed and failed steps that the current command runs again. */
+function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
+  const { fromStep, fromStart } = retryOptions(s.command);
+  if (fromStep !== "") {
+    const from = record.read(findRecord(steps, fromStep)!).finishedVersion;
+    return (r) => r.finishedVersion === from || r.afterVersion >= from;
+  }
+  if (fromStart || job.state === JobState.completed) return () => true;
+  const followedUpTo = steps.reduce((max, bytes) => Math.max(max, record.read(bytes).afterVersion), 0);
+  return (r) => r.state === StepState.FAILED && r.finishedVersion > followedUpTo;
+}
+
+/** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
+export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
+  if ((job.jobFlags & usesSteps) === 0) return;
+  const steps = archivedOwnedRecords(stepTable, job);
+  const isRepeated = selectRepeated(s, job, steps);
+  const run = findOrAddRun(s, row);
+  const removed = new Set<string>();
+  for (const bytes of steps) {
+    const r = record.read(bytes);
+    const triggerName = textOf(bytes, r.triggerNameStart, r.triggerNameEnd);
+    // A race must be decided again if its winner runs again. The winner finished earlier, so it has been seen.
+    const hasLostWinner = r.trigger === WaitTrigger.STEP && removed.has(triggerName);
+    if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner) {
+      run.journal.version = r.finishedVersion;
+      insertStep(run, nameOf(r), bytes);
+      continue;
+    }
+    removed.add(nameOf(r));
+    const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
+    if (r.trigger === WaitTrigger.SIGNAL)
+      addSignal(run, triggerName, result, timestampMs(bytes, r.finishedAtStart, r.finishedAtEnd));
+    else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
+  }
+  for (const bytes of archivedOwnedRecords(signalTable, job)) {
+    const r = unread.read(bytes);
+    const sentMs = timestampMs(bytes, r.sentAtStart, r.sentAtEnd);
+    addSignal(run, textOf(bytes, r.nameStart, r.nameEnd), bytes.subarray(r.valueJsonStart, r.valueJsonEnd), sentMs);
+  }
+}
+
+/** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
+export function clearSteps(run: Run): void {
+  const { s, row, journal } = run;
+  cancelOpenSteps(run);
+  for (const step of stepsOf(s, journal)) {
+    releaseValues(s, row, referencesOfOwnedRecord(stepTable, step));
+    journal.size -= step.size;
+    step.remove();
+  }
+  journal.lastStep = journal.steps = journal.version = 0;
+  startEpoch(s, journal);
+}

@@ -1,0 +1,153 @@
+// The tables of durable steps. A job that has steps or unread signals has one journal, from which both can be listed.
+// Steps and signals are found by their job and their name, so no operation on one of them depends on how many there are.
+
+import { putDouble, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { StepRecordSchema, UnreadSignalSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import { jobFlag } from "../../core/feature.js";
+import { hasRecordsFlag } from "../../core/owned-records.js";
+import type { State } from "../../core/state.js";
+import { type AnyRow, defineTable, type RowIn, type Table } from "../../core/table.js";
+import { numericKey } from "../../core/tables/bytes.js";
+
+/** Marks the jobs that have a journal, and the children that a step has enqueued. */
+export const usesSteps = jobFlag(16);
+
+/**
+ * The key is the job's sequence number.
+ *
+ * - `lastStep` and `lastSignal` are the serials at the ends of two linked lists. Steps are in the order of their latest
+ *   change, and signals in the order in which they will be read.
+ * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
+ * - `size` counts towards `limits.stepsBytesMax`.
+ * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
+ */
+export const journalTable = defineTable({
+  kind: 25,
+  owner: "namespace",
+  numbers: ["lastStep", "lastSignal", "epochFence", "epochSerial", "size", "suspension"],
+  integers: ["version", "steps", "signals", "needed"],
+});
+export type Journal = RowIn<typeof journalTable>;
+
+/**
+ * The key is `keyOf` the step's name. The value is the record as the API returns it, and the timer is a wait's deadline.
+ *
+ * - `version` is the journal's version at the step's latest change.
+ * - `suspension` is the number of the latest suspension that waited for this step.
+ * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
+ */
+export const stepTable = defineTable({
+  kind: 26,
+  owner: "job",
+  value: StepRecordSchema,
+  valueFields: [StepRecordSchema.field.resultJson],
+  rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
+  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener"],
+  integers: ["version", "kind", "size"],
+  flags: ["isOpen"],
+});
+export type Step = RowIn<typeof stepTable>;
+
+/** The unread signals. The key is `keyOf` the signal's name. */
+export const signalTable = defineTable({
+  kind: 27,
+  owner: "job",
+  value: UnreadSignalSchema,
+  valueFields: [UnreadSignalSchema.field.valueJson],
+  rowsOfJob: (s, row): AnyRow[] => signalsOf(s, findJournal(s, row)),
+  numbers: ["prev", "next"],
+  integers: ["size"],
+});
+export type Signal = RowIn<typeof signalTable>;
+
+/** One row for each thing that an open wait listens for. The key is `keyOf` a `Topic`, and `step` is the wait's serial. */
+export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers: ["prev", "step"] });
+export type Topic = `signal:${string}` | `step:${string}` | "answer";
+
+/** The children that still have to be cancelled because their parent has finished. Their timers are already due. */
+export const orphanTable = defineTable({ kind: 29, owner: "namespace", relativeTimers: true, numbers: ["seq"] });
+
+/** An unfinished job together with its journal. */
+export interface Run {
+  readonly s: State;
+  readonly row: number;
+  readonly journal: Journal;
+}
+
+export function findJournal(s: State, row: number): Journal | undefined {
+  if (!s.jobs.hasFlag(row, usesSteps)) return undefined;
+  return journalTable.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
+}
+
+export function findRun(s: State, row: number): Run | undefined {
+  const journal = findJournal(s, row);
+  return journal && { s, row, journal };
+}
+
+export function findOrAddRun(s: State, row: number): Run {
+  const known = findRun(s, row);
+  if (known !== undefined) return known;
+  s.jobs.setFlag(row, usesSteps | hasRecordsFlag);
+  const journal = journalTable.add(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
+  startEpoch(s, journal);
+  return { s, row, journal };
+}
+
+/**
+ * Invalidates all earlier cursors of a job. The serial differs whenever the job has had other steps before. It can
+ * repeat after a restore, but fencing tokens cannot.
+ */
+export function startEpoch(s: State, journal: Journal): void {
+  journal.epochFence = s.lastFence;
+  journal.epochSerial = s.entities.lastSerial;
+}
+
+const key = new Writer(512);
+
+/** Returns the table key for a name within a job. The key is valid until the next call. */
+export function keyOf({ s, row }: Run, name: string): Uint8Array {
+  putDouble(key.reset(), 0, s.jobs.seq(row));
+  putText(key, 0, name);
+  return key.view();
+}
+
+/** Returns the steps that have changed after a version, in the order of their latest change. */
+export function stepsOf(s: State, journal: Journal | undefined, afterVersion = 0): Step[] {
+  return listRows(s, stepTable, journal?.lastStep ?? 0, (step) => step.version > afterVersion);
+}
+
+/** Returns the unread signals, oldest first. */
+export function signalsOf(s: State, journal: Journal | undefined): Signal[] {
+  return listRows(s, signalTable, journal?.lastSignal ?? 0);
+}
+
+/** Returns the end of a linked list in order, going back from the serial `last` for as long as the rows match. */
+export function listRows<R extends AnyRow & { prev: number }>(
+  s: State,
+  table: Table<R>,
+  last: number,
+  matches: (row: R) => boolean = () => true,
+): R[] {
+  const rows: R[] = [];
+  for (let row = table.bySerial(s, last); row && matches(row); row = table.bySerial(s, row.prev)) rows.push(row);
+  return rows.reverse();
+}
+
+type LinkedRow = AnyRow & { prev: number; next: number };
+
+/** Appends a row to the list that ends at the serial `last`, and returns the list's new end. */
+export function link<R extends LinkedRow>(s: State, table: Table<R>, last: number, row: R): number {
+  row.prev = last;
+  if (last !== 0) table.bySerial(s, last)!.next = row.serial;
+  return row.serial;
+}
+
+/** Takes a row out of the list that ends at the serial `last`, and returns the list's new end. */
+export function unlink<R extends LinkedRow>(s: State, table: Table<R>, last: number, row: R): number {
+  const { prev, next } = row;
+  if (prev !== 0) table.bySerial(s, prev)!.next = next;
+  if (next === 0) return prev;
+  table.bySerial(s, next)!.prev = prev;
+  row.next = 0;
+  return last;
+}

@@ -1,0 +1,167 @@
+// Steps that wait, and the three things from outside the job that complete them: signals, answers and deadlines.
+
+import { type StepRecordInit, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { type SignalJobRequest, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import type { Answer } from "../../core/hooks.js";
+import { dataRefusal } from "../../core/memory.js";
+import { tooMany } from "../../core/quotas.js";
+import { canAccess, findQueue, isVisible, liveJobRow, queueRefusal } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { storeValue } from "../../core/values.js";
+import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
+import { appendQuestion } from "../output/entries.js";
+import { holderOfKey } from "../unique-keys/index.js";
+import { finishStep, isAwaited, timedOut, triggeredByStep } from "./finish.js";
+import { isInTime, listen, oldestWait } from "./listeners.js";
+import {
+  addSignal,
+  addStep,
+  countedSize,
+  findStep,
+  hasRoom,
+  nameOf,
+  readStep,
+  removeSignal,
+  timestampMs,
+  toTimestamp,
+} from "./records.js";
+import { findOrAddRun, findRun, keyOf, type Run, type Step, signalTable } from "./tables.js";
+
+export interface Wait {
+  signals: string[];
+  steps: string[];
+  question: string;
+  deadlineMs: number;
+}
+
+const unread = new UnreadSignalReader();
+
+/** Records a new wait, which completes at once if what it waits for has already happened. */
+export function startWait(run: Run, name: string, afterVersion: number, wait: Wait): void {
+  const { signals, steps, question, deadlineMs } = wait;
+  const deadline = toTimestamp(deadlineMs);
+  const step = addStep(run, name, { kind: StepKind.WAIT, afterVersion, signals, steps, question, deadline });
+  const outcome = takeEarliest(run, wait) ?? (deadlineMs <= run.s.logTimeMs ? timedOut() : undefined);
+  if (outcome !== undefined) return finishStep(run, step, outcome);
+  step.dueMs = deadlineMs;
+  for (const signal of signals) listen(run, step, `signal:${signal}`);
+  for (const other of steps) listen(run, step, `step:${other}`);
+  if (question === "") return;
+  listen(run, step, "answer");
+  appendQuestion(run.s, run.row, name, question);
+}
+
+/** Returns the outcome for the earliest of a wait's finished steps and unread signals. A signal that wins is removed. */
+function takeEarliest(run: Run, { signals, steps }: Wait): StepRecordInit | undefined {
+  const step = steps
+    .map((name) => findStep(run, name)!)
+    .filter(({ isOpen }) => !isOpen)
+    .sort((a, b) => a.version - b.version)
+    .at(0);
+  const signal = signals
+    .flatMap((name) => signalTable.find(run.s, run.journal.namespace, keyOf(run, name)) ?? [])
+    .sort((a, b) => a.serial - b.serial)
+    .at(0);
+  const r = step && readStep(step);
+  const u = signal && unread.read(signal.bytes);
+  const finishedMs = r ? timestampMs(r.buf, r.finishedAtStart, r.finishedAtEnd) : Infinity;
+  if (u === undefined || finishedMs <= timestampMs(u.buf, u.sentAtStart, u.sentAtEnd))
+    return r && triggeredByStep(nameOf(r));
+  removeSignal(run, signal!);
+  return triggeredBySignal(textOf(u.buf, u.nameStart, u.nameEnd), u.buf.subarray(u.valueJsonStart, u.valueJsonEnd));
+}
+
+function triggeredBySignal(triggerName: string, resultJson: Uint8Array): StepRecordInit {
+  return { state: StepState.COMPLETED, trigger: WaitTrigger.SIGNAL, triggerName, resultJson };
+}
+
+export function timeOut(s: State, wait: Step): void {
+  const row = liveJobRow(s, wait.jobSeq);
+  if (isVisible(s, row)) finishStep(findRun(s, row)!, wait, timedOut());
+}
+
+/** Completes the oldest wait for a signal, or keeps the signal for a later wait. */
+export function signalJob(s: State, request: SignalJobRequest): { jobId: string; step: string } | Refusal {
+  const row = request.jobId === "" ? findByUniqueKey(s, request) : findById(s);
+  if (isRefusal(row)) return row;
+  const { name } = request;
+  const value = encodeUtf8(request.valueJson || "true");
+  const known = findRun(s, row);
+  const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
+  if (!hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
+  const refusal = wait === undefined ? unreadRefusal(s, row, known) : undefined;
+  if (refusal !== undefined) return refusal;
+  s.emitJobEvent(EventType.signalled, row);
+  s.setEventData({ name });
+  const run = findOrAddRun(s, row);
+  const stored = storeValue(s, row, value);
+  if (wait === undefined) addSignal(run, name, stored, s.logTimeMs);
+  else finishStep(run, wait, triggeredBySignal(name, stored));
+  return { jobId: s.jobId(row), step: wait ? nameOf(readStep(wait)) : "" };
+}
+
+function findById(s: State): number | Refusal {
+  const job = findTargetJob(s, s.command);
+  if (isRefusal(job)) return job;
+  if (job.state === 0) return jobNotFound(job);
+  return job.row < 0 ? hasFinished(job.id, "job_id") : job.row;
+}
+
+function findByUniqueKey(s: State, { queue: queueName, uniqueKey }: SignalJobRequest): number | Refusal {
+  const name = encodeUtf8(queueName);
+  const refusal = queueRefusal(s, name, 0, name.length);
+  if (refusal !== undefined) return refusal;
+  const queue = findQueue(s, name, 0, name.length);
+  const holder = queue && holderOfKey(s, queue, encodeUtf8(uniqueKey));
+  if (holder !== undefined) {
+    const row = liveJobRow(s, holder.seq);
+    if (row === -1) return hasFinished(formatJobId(holder.createdMs, holder.seq), "unique_key");
+    // A job keeps its key when it is moved, even to a queue that the caller cannot access.
+    if (isVisible(s, row) && canAccess(s.tenant, s.queueOfJob(row))) return row;
+  }
+  const message = `No unfinished job in queue ${quoted(queueName)} has the unique key ${quoted(uniqueKey)}. Enqueue the job before you send it a signal.`;
+  return refuse("NOT_FOUND", message, { field: "unique_key" });
+}
+
+function hasFinished(id: string, field: string): Refusal {
+  return refuse("WRONG_STATE", `Job "${id}" has finished, so it cannot receive signals.`, { field });
+}
+
+/** Returns why a job cannot keep another unread signal. A signal that completes a wait helps to free memory instead. */
+function unreadRefusal(s: State, row: number, run: Run | undefined): Refusal | undefined {
+  const count = run?.journal.signals ?? 0;
+  if (count < limits.unreadSignalsMax) return dataRefusal(s, row, "unread signals");
+  const advice = "Send the signal again when the job has read some of them";
+  return tooMany(`Job "${s.jobId(row)}" has ${count} unread signals`, limits.unreadSignalsMax, "name", advice);
+}
+
+function journalFull(s: State, row: number, field: string): Refusal {
+  const message = `The steps and unread signals of job "${s.jobId(row)}" would exceed ${limits.stepsBytesMax} bytes. Send a shorter value.`;
+  return refuse("QUOTA_EXCEEDED", message, { field });
+}
+
+/** Returns the oldest question that a suspended job is waiting for. */
+export function awaitedQuestion(run: Run): Step | undefined {
+  return oldestWait(run, "answer", (wait) => isAwaited(run, wait));
+}
+
+/** Implements the hook `answer`. The question that holds the job goes first, because that is the one that people see. */
+export function answerQuestion(s: State, row: number, { step, approved, note }: Answer): true | Refusal | undefined {
+  const run = findRun(s, row);
+  if (run === undefined) return undefined;
+  const wait =
+    step === ""
+      ? (awaitedQuestion(run) ?? oldestWait(run, "answer", (one) => isInTime(run, one)))
+      : findStep(run, step);
+  if (wait === undefined || readStep(wait).questionEnd === 0 || !isInTime(run, wait)) return undefined;
+  if (note.length > 0 && !hasRoom(run, note.length)) return journalFull(s, row, "note");
+  s.emitJobEvent(approved ? EventType.approved : EventType.rejected, row);
+  s.events.setReason(note);
+  s.setEventData({ step: nameOf(readStep(wait)) });
+  const { actor } = s.events;
+  finishStep(run, wait, { state: StepState.COMPLETED, trigger: WaitTrigger.ANSWER, approved, actor, note });
+  return true;
+}

@@ -1,0 +1,295 @@
+// `WriteSteps` records the steps of running jobs, and suspends jobs. Each job's update is read, checked and then applied
+// as a whole. Writing a step that is already recorded changes nothing, which makes the command safe to retry.
+
+import { beginMessage, endMessage } from "@corvo/gen/corvo/fast/runtime.js";
+import {
+  encodeStepUpdateResult,
+  StepCallReader,
+  StepOutcomeReader,
+  type StepRecordInit,
+  StepUpdateReader,
+  StepUpdateResultTag,
+  StepWaitReader,
+  StepWriteReader,
+  SuspensionReader,
+  WriteStepsRequestReader,
+  WriteStepsResponseTag,
+} from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { isRefusal, limits, putFrameError, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
+import { readDocument } from "../../core/document.js";
+import { dataRefusal } from "../../core/memory.js";
+import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { textOf } from "../../core/tables/bytes.js";
+import { JobState, jobStateNames } from "../../core/tables/job-table.js";
+import { storeValue } from "../../core/values.js";
+import { applyReports, staleFence } from "../../lifecycle/leases.js";
+import { suspendActive } from "../../lifecycle/suspension.js";
+import { type Call, callsRefusal, startCall } from "./calls.js";
+import { finishStep, resetAttempts } from "./finish.js";
+import { putChanges } from "./read.js";
+import { addStep, countedSize, findStep, hasRoom, listenerSize, timestampMs, toTimestamp } from "./records.js";
+import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
+import { startWait, type Wait } from "./waits.js";
+
+/** A `StepWrite`. `size` is about what it will count towards `limits.stepsBytesMax`. */
+interface Write {
+  name: string;
+  kind: StepKind;
+  afterVersion: number;
+  size: number;
+  outcome?: Outcome;
+  wait?: Wait;
+  call?: Call;
+}
+
+interface Outcome {
+  result: Uint8Array;
+  error: string;
+  durationMs: number;
+}
+
+/** The job resumes when `count` of these steps have finished. */
+interface Suspension {
+  names: Set<string>;
+  count: number;
+}
+
+/** An update that has passed all checks. */
+interface Update {
+  row: number;
+  cursor: string;
+  writes: Write[];
+  suspension: Suspension | undefined;
+}
+
+const requestReader = new WriteStepsRequestReader();
+const updateReader = new StepUpdateReader();
+const writeReader = new StepWriteReader();
+const outcomeReader = new StepOutcomeReader();
+const waitReader = new StepWaitReader();
+const callReader = new StepCallReader();
+const suspensionReader = new SuspensionReader();
+
+/** Applies each update, or reports why it was rejected. If that is too much work, it stops early (see `remainderOf`). */
+export function writeSteps(s: State, c: Command): undefined {
+  const r = requestReader.read(c.buf, c.start, c.end);
+  const { tenant } = s;
+  for (let i = 0; i < r.updatesCount; i++) {
+    if (i > 0 && isWorkSpent(s)) {
+      s.work.stoppedAfter = i;
+      break;
+    }
+    const update = admitUpdate(s, r.buf, r.updatesStart[i], r.updatesEnd[i]);
+    if (!isRefusal(update)) applyUpdate(s, update);
+    s.tenant = tenant;
+    if (s.needsResponse) putResult(s, update);
+  }
+}
+
+/** Reads and checks an update. It confines an admin to the job's namespace, where the job's children must be. */
+function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Update | Refusal {
+  try {
+    const r = updateReader.read(buf, start, end);
+    const row = findLeasedJob(s, r);
+    if (isRefusal(row)) return row;
+    if (s.tenant.allNamespaces) s.tenant = tenantOfJob(s, row);
+    const writes: Write[] = [];
+    for (let i = 0; i < r.stepsCount; i++)
+      writes.push(readWrite(s, writeReader.read(buf, r.stepsStart[i], r.stepsEnd[i])));
+    const until = r.hasSuspend ? suspensionReader.read(buf, r.suspendStart, r.suspendEnd) : undefined;
+    const suspension = until && {
+      names: new Set(textsOf(buf, until.stepsCount, until.stepsStart, until.stepsEnd)),
+      count: until.count || 1,
+    };
+    const update = { row, cursor: textOf(buf, r.cursorStart, r.cursorEnd), writes, suspension };
+    return updateRefusal(s, update) ?? (until && applyReports(s, row, until)) ?? update;
+  } catch (cause) {
+    return badMessage(cause);
+  }
+}
+
+function findLeasedJob(s: State, { buf, jobIdStart, jobIdEnd, fence }: StepUpdateReader): number | Refusal {
+  const row = findClaimedJob(s, buf, jobIdStart, jobIdEnd);
+  const id = (): string => textOf(buf, jobIdStart, jobIdEnd);
+  if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`, { field: "job_id" });
+  if (row < 0 || s.jobs.state(row) !== JobState.active)
+    return refuse("WRONG_STATE", `job ${id()} is not active`, { field: "job_id" });
+  if (fence === s.jobs.fence(row)) return row;
+  return staleFence(s, id(), { buf, fence, attempt: 0, workerIdStart: 0, workerIdEnd: 0 });
+}
+
+function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32Array): string[] {
+  return Array.from({ length: count }, (_, i) => textOf(buf, starts[i], ends[i]));
+}
+
+/** The size of a record's times, versions and child ID. */
+const recordOverhead = 80;
+
+function readWrite(s: State, r: StepWriteReader): Write {
+  const { buf, afterVersion } = r;
+  const name = textOf(buf, r.nameStart, r.nameEnd);
+  const write: Write = { name, kind: StepKind.RUN, afterVersion, size: recordOverhead + r.nameEnd - r.nameStart };
+  if (r.hasWait) {
+    write.kind = StepKind.WAIT;
+    write.wait = readWait(s, waitReader.read(buf, r.waitStart, r.waitEnd));
+    write.size += r.waitEnd - r.waitStart + (waitReader.signalsCount + waitReader.stepsCount) * listenerSize;
+  } else if (r.hasCall) {
+    const { jobStart, jobEnd, detached } = callReader.read(buf, r.callStart, r.callEnd);
+    write.kind = StepKind.CALL;
+    write.call = { job: buf.subarray(jobStart, jobEnd), detached };
+  } else if (r.hasRun) {
+    const o = outcomeReader.read(buf, r.runStart, r.runEnd);
+    const result = buf.subarray(o.resultJsonStart, o.resultJsonEnd);
+    write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
+    write.size += countedSize(r.runEnd - r.runStart);
+  }
+  return write;
+}
+
+function readWait(s: State, r: StepWaitReader): Wait {
+  const { buf } = r;
+  const deadlineMs = r.hasDeadline
+    ? timestampMs(buf, r.deadlineStart, r.deadlineEnd)
+    : s.logTimeMs + (r.hasTimeoutMs ? r.timeoutMs : limits.stepWaitMsMax);
+  return {
+    signals: textsOf(buf, r.signalsCount, r.signalsStart, r.signalsEnd),
+    steps: textsOf(buf, r.stepsCount, r.stepsStart, r.stepsEnd),
+    question: textOf(buf, r.questionStart, r.questionEnd),
+    deadlineMs: Math.max(0, deadlineMs),
+  };
+}
+
+/** Returns a step as it will be after the earlier writes of an update, or undefined if it will not exist. */
+type StepLookup = (name: string) => Pick<Step, "kind" | "isOpen"> | undefined;
+
+function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal | undefined {
+  const run = findRun(s, row);
+  const written = new Map<string, ReturnType<StepLookup>>();
+  const lookUp: StepLookup = (name) => written.get(name) ?? findStep(run, name);
+  const calls = new Map<string, Call>();
+  let count = run?.journal.steps ?? 0;
+  let size = 0;
+  for (const [i, write] of writes.entries()) {
+    const { name, kind } = write;
+    const known = lookUp(name);
+    if (known?.kind === kind && !isOpenRun(known)) continue;
+    if (known === undefined) count++;
+    size += write.size;
+    const refusal = writeRefusal(s, write, known?.kind ?? kind, lookUp) ?? limitRefusal(run, count, size);
+    if (refusal !== undefined)
+      return { ...refusal, message: `Step ${quoted(name)}: ${refusal.message}`, field: `steps[${i}]` };
+    written.set(name, { kind, isOpen: write.outcome === undefined });
+    if (write.call !== undefined) calls.set(name, write.call);
+  }
+  return (
+    (suspension && suspensionRefusal(suspension, lookUp)) ??
+    (size > 0 ? dataRefusal(s, row, "steps") : undefined) ??
+    callsRefusal(s, row, calls)
+  );
+}
+
+/** Only the worker can finish such a step, so it is the only kind that a later write can change. */
+function isOpenRun(step: ReturnType<StepLookup>): boolean {
+  return step?.kind === StepKind.RUN && step.isOpen;
+}
+
+function writeRefusal(s: State, write: Write, recorded: StepKind, lookUp: StepLookup): Refusal | undefined {
+  const { kind, wait } = write;
+  if (recorded !== kind) {
+    const [before, now] = [recorded, kind].map((one) => StepKind[one].toLowerCase());
+    const message = `it was recorded as a ${before} step, but is now a ${now} step. Give the new step another name, or restore the earlier code.`;
+    return refuse("STEP_CHANGED", message);
+  }
+  if (kind === StepKind.RUN && write.outcome === undefined)
+    return refuse("UNSUPPORTED", "this server does not support reservations.");
+  if (wait === undefined) return undefined;
+  if (wait.deadlineMs > s.logTimeMs + limits.stepWaitMsMax)
+    return refuse("TOO_LARGE", "its deadline is more than 366 days away. Use an earlier deadline.");
+  const unknown = wait.steps.find((name) => lookUp(name) === undefined);
+  if (unknown === undefined) return undefined;
+  return refuse(
+    "INVALID_VALUE",
+    `it waits for the step ${quoted(unknown)}, which does not exist. Record that step first.`,
+  );
+}
+
+function limitRefusal(run: Run | undefined, count: number, addedSize: number): Refusal | undefined {
+  if (count > limits.stepsMax)
+    return refuse(
+      "TOO_LARGE",
+      `a job can have at most ${limits.stepsMax} steps. Move some of the work to child jobs, or continue in a new iteration.`,
+    );
+  if (hasRoom(run, addedSize)) return undefined;
+  return refuse(
+    "TOO_LARGE",
+    `the job's steps and unread signals would exceed ${limits.stepsBytesMax} bytes. Store large results elsewhere, and return references to them.`,
+  );
+}
+
+/** Rejects a suspension from which the job might never resume. */
+function suspensionRefusal({ names, count }: Suspension, lookUp: StepLookup): Refusal | undefined {
+  for (const name of names) {
+    const step = lookUp(name);
+    if (step !== undefined && !isOpenRun(step)) continue;
+    const message = `The job cannot wait for the step ${quoted(name)}, which has not been recorded. Record that step first.`;
+    return refuse("INVALID_VALUE", message, { field: "suspend.steps" });
+  }
+  if (count <= names.size) return undefined;
+  const message = `The job cannot wait for ${count} of ${names.size} steps. Use a lower count.`;
+  return refuse("INVALID_VALUE", message, { field: "suspend.count" });
+}
+
+function applyUpdate(s: State, { row, writes, suspension }: Update): void {
+  if (writes.length === 0 && suspension === undefined) return;
+  const run = findOrAddRun(s, row);
+  for (const write of writes) applyWrite(run, write);
+  if (suspension !== undefined) suspendRun(run, suspension);
+}
+
+function applyWrite(run: Run, write: Write): void {
+  const { name, afterVersion, outcome, wait, call } = write;
+  const known = findStep(run, name);
+  if (known !== undefined && !isOpenRun(known)) return;
+  if (wait !== undefined) startWait(run, name, afterVersion, wait);
+  else if (call !== undefined) startCall(run, name, afterVersion, call);
+  else if (outcome !== undefined) recordOutcome(run, write, outcome, known);
+}
+
+function recordOutcome(run: Run, write: Write, { result, error, durationMs }: Outcome, open: Step | undefined): void {
+  const { s, row } = run;
+  const state = error === "" ? StepState.COMPLETED : StepState.FAILED;
+  const fields: StepRecordInit = { kind: StepKind.RUN, state, error, resultJson: storeValue(s, row, result) };
+  if (open !== undefined) return finishStep(run, open, fields);
+  // Nothing can be waiting for a new step, so it is added in its final state.
+  fields.afterVersion = write.afterVersion;
+  fields.startedAt = toTimestamp(Math.max(0, s.logTimeMs - Math.max(0, durationMs)));
+  addStep(run, write.name, fields);
+  resetAttempts(run);
+}
+
+/** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
+function suspendRun(run: Run, { names, count }: Suspension): void {
+  const { s, row, journal } = run;
+  const open = Array.from(names, (name) => findStep(run, name)!).filter(({ isOpen }) => isOpen);
+  journal.suspension++;
+  journal.needed = count - (names.size - open.length);
+  for (const step of open) step.suspension = journal.suspension;
+  suspendActive(s, row, journal.needed <= 0);
+}
+
+function putResult(s: State, update: Update | Refusal): void {
+  const { jobs, out } = s;
+  const at = beginMessage(out, WriteStepsResponseTag.results, 100);
+  if (isRefusal(update)) putFrameError(out, StepUpdateResultTag.error, update);
+  else {
+    const { row } = update;
+    const counted = jobs.attempt(row) - readDocument(s, row).attemptsBefore;
+    const attemptsLeft = Math.max(0, jobs.maxRetries(row) - counted);
+    encodeStepUpdateResult(out, { state: jobStateNames[jobs.state(row)], attemptsLeft });
+    putChanges(s, row, update.cursor, update.writes.length);
+  }
+  endMessage(out, at);
+}

@@ -1,0 +1,99 @@
+// The transcript lines for durable steps.
+//
+// `write A WORD... until=a,b count=2` writes steps for a job with its current fence, and suspends it if there is `until`. It
+// shows the records that have changed since the job's previous `write`. `steps A` lists all records. These are the words:
+//
+//   run:NAME:RESULT   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
+//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE
+
+import { fromBinary } from "@bufbuild/protobuf";
+import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import {
+  type StepRecord,
+  StepState,
+  type StepUpdateResult,
+  WaitTrigger,
+  WriteStepsResponseSchema,
+} from "@corvo/gen/corvo/v1/step_pb.js";
+import { parseJobId, Verb } from "@corvo/protocol";
+import type { Bench } from "./kit.js";
+import type { TranscriptNames } from "./transcript-names.js";
+import type { LineTools } from "./transcript-schedules.js";
+import { list } from "./transcript-words.js";
+
+/** The latest result of each job in each transcript. */
+const latestResults = new WeakMap<Bench, Map<string, StepUpdateResult>>();
+
+export function stepLine(
+  tools: LineTools & { names: TranscriptNames },
+  verb: string,
+  words: string[],
+  args: Map<string, string>,
+): string | undefined {
+  if (verb !== "write" && verb !== "steps") return undefined;
+  const { bench, names, given, told } = tools;
+  const jobId = names.jobId(words[0]);
+  const page = listSteps(bench, jobId);
+  if (verb === "steps") {
+    if (page === undefined) return "not found";
+    const unread = page.unreadSignals.map(({ name, valueJson }) => `unread ${name} ${valueJson}`);
+    return names.text([...page.steps.map(showStep), ...unread].join(" | ") || "none");
+  }
+  const results = latestResults.get(bench) ?? new Map<string, StepUpdateResult>();
+  latestResults.set(bench, results);
+  const update = {
+    jobId,
+    fence: Number(args.get("fence") ?? bench.job(jobId)?.fence ?? 0),
+    cursor: results.get(jobId)?.cursor,
+    steps: words.slice(1).map((word) => ({ ...parseWrite(word), afterVersion: page?.version })),
+    suspend: args.has("until") ? { steps: list(args.get("until")), count: Number(args.get("count") ?? 0) } : undefined,
+  };
+  return told(
+    given(Verb.WRITE_STEPS, (w) => encodeWriteStepsRequest(w, { updates: [update] })),
+    (bytes) => {
+      const [result] = fromBinary(WriteStepsResponseSchema, bytes).results;
+      const { error, state, attemptsLeft, steps, hasMore } = result;
+      if (error !== undefined) return names.text(`${error.reason}: ${error.message} (${error.field})`);
+      if (hasMore) results.delete(jobId);
+      else results.set(jobId, result);
+      return names.text(
+        [`${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}`, ...steps.map(showStep)].join(" | "),
+      );
+    },
+  );
+}
+
+export function parseWrite(word: string): StepWriteInit {
+  const [kind, name, first, second] = word.split(/(?<!:):(?!:)/);
+  const timeoutMs = second === undefined ? undefined : Number(second);
+  const job = { queue: first, flow: second === undefined ? undefined : { sequence: { key: second } } };
+  const writes: Record<string, StepWriteInit> = {
+    run: { run: { resultJson: first } },
+    failed: { run: { error: "boom" } },
+    sleep: { wait: { timeoutMs: Number(first) } },
+    wait: { wait: { signals: list(first), timeoutMs } },
+    first: { wait: { steps: list(first), signals: list(second) } },
+    ask: { wait: { question: first, timeoutMs } },
+    call: { call: { job } },
+    detach: { call: { job, detached: true } },
+  };
+  return { name, ...writes[kind] };
+}
+
+/** Returns one page of the steps of an unfinished or a finished job. */
+export function listSteps(bench: Bench, jobId: string, cursor = "") {
+  const { engine, archive } = bench;
+  const job = bench.job(jobId);
+  if (job === undefined) return undefined;
+  return (
+    engine.liveSteps(parseJobId(jobId)!, cursor) ?? engine.archivedSteps(archive.records.get(job.seq)!.bytes, cursor)
+  );
+}
+
+function showStep(step: StepRecord): string {
+  const { name, state, childJobId, trigger, triggerName, resultJson, errorReason, error, approved, note } = step;
+  const by = trigger && `by ${WaitTrigger[trigger].toLowerCase()}`;
+  const answer = trigger === WaitTrigger.ANSWER && (approved ? "yes" : "no");
+  const parts = [name, StepState[state].toLowerCase(), childJobId, by, triggerName, answer, note];
+  return [...parts, resultJson, errorReason, error].filter(Boolean).join(" ");
+}

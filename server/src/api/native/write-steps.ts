@@ -1,0 +1,121 @@
+// Serves `WriteSteps`. A request carries the updates of many jobs, and one bad update must not fail the others. An update
+// that the server rejects is therefore left out of the command, and its error is merged into the engine's response.
+import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
+import {
+  StepUpdateReader,
+  StepUpdateResultTag,
+  StepWriteReader,
+  WriteStepsRequestReader,
+  WriteStepsRequestTag,
+  WriteStepsResponseReader,
+  WriteStepsResponseTag,
+} from "@corvo/gen/corvo/v1/step_fast.js";
+import {
+  commandRule,
+  isRefusal,
+  partsRefusal,
+  putFrameError,
+  type Refusal,
+  shortCopy,
+  type ValidRequest,
+  Verb,
+} from "@corvo/protocol";
+import type { Call, UnaryHandler } from "@corvo/transport";
+import { diskRefusal, enqueueDenial, enqueueRefusal } from "../../rpc/admission.js";
+import { submitValid, toCommand, validate } from "../../rpc/commands.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { toRpcError } from "../../util/messages.js";
+
+const rule = commandRule(Verb.WRITE_STEPS);
+const request = new WriteStepsRequestReader();
+const update = new StepUpdateReader();
+const write = new StepWriteReader();
+const response = new WriteStepsResponseReader();
+
+/** One update as a request of its own, or the reason why it is rejected. */
+type Part = ValidRequest | Refusal;
+
+export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
+  return {
+    kind: "unary",
+    async handle(call, bytes) {
+      const whole = validate(deps, call, rule, bytes);
+      if (isRefusal(whole) && !isAboutOneUpdate(whole, bytes)) throw toRpcError(whole);
+      const checked = isRefusal(whole) ? split(deps, call, bytes) : [whole];
+      const children = checked.reduce((sum, part) => sum + countChildren(part), 0);
+      const noChildren = children > 0 ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, children)) : undefined;
+      const admit = (part: Part): Part =>
+        isRefusal(part) ? part : ((part.addsJobs ? noChildren : diskRefusal(deps, call, part.body.length)) ?? part);
+      if (!isRefusal(whole) && admit(whole) === whole) return submit(deps, call, whole);
+
+      const parts = (isRefusal(whole) ? checked : split(deps, call, bytes)).map(admit);
+      const error = parts.find(isRefusal);
+      const dryRun = request.read(bytes).validateOnly;
+      if (dryRun && error !== undefined) throw toRpcError(error);
+      const accepted = parts.flatMap((part) => (isRefusal(part) ? [] : [part.body]));
+      if (accepted.length === 0) return mergeResults(parts, new Uint8Array(0));
+      // The first validation may have stopped before it could check the limits of the whole request.
+      const rest = validate(deps, call, rule, Buffer.concat(accepted));
+      if (isRefusal(rest)) throw toRpcError(rest);
+      const results = await submit(deps, call, { ...rest, dryRun });
+      return dryRun ? results : mergeResults(parts, results);
+    },
+  };
+}
+
+function submit(deps: RpcDeps, call: Call, valid: ValidRequest): Promise<Uint8Array> {
+  return submitValid(
+    deps,
+    call,
+    rule,
+    { command: toCommand(deps, call, rule.verb, valid.body, valid), valid },
+    shortCopy,
+  );
+}
+
+/** A text that is not UTF-8 has no field in its error, but it too leaves the other updates intact. */
+function isAboutOneUpdate({ field, reason }: Refusal, bytes: Uint8Array): boolean {
+  if (reason !== "INVALID_MESSAGE") return field?.startsWith("updates[") === true;
+  return (
+    !partsRefusal(rule.schema, bytes) && request.read(bytes).updatesCount <= WriteStepsRequestRules.updates.maxItems
+  );
+}
+
+/** Validates each update by itself. Errors then name their fields from the update on, as those of the engine do. */
+function split(deps: RpcDeps, call: Call, bytes: Uint8Array): Part[] {
+  const { updatesCount, updatesStart, updatesEnd } = request.read(bytes);
+  return Array.from({ length: updatesCount }, (_, i) => {
+    const w = new Writer(updatesEnd[i] - updatesStart[i] + 16);
+    putRange(w, WriteStepsRequestTag.updates, bytes, updatesStart[i], updatesEnd[i]);
+    const part = validate(deps, call, rule, w.view());
+    if (!isRefusal(part)) return part;
+    return { ...part, message: part.message.replace("updates[0].", ""), field: part.field?.replace("updates[0].", "") };
+  });
+}
+
+function countChildren(part: Part): number {
+  if (isRefusal(part) || !part.addsJobs) return 0;
+  const { buf, updatesCount, updatesStart, updatesEnd } = request.read(part.body);
+  let children = 0;
+  for (let i = 0; i < updatesCount; i++) {
+    const { stepsCount, stepsStart, stepsEnd } = update.read(buf, updatesStart[i], updatesEnd[i]);
+    for (let k = 0; k < stepsCount; k++) if (write.read(buf, stepsStart[k], stepsEnd[k]).hasCall) children++;
+  }
+  return children;
+}
+
+/** Returns a result for each part, in order. `results` is the engine's response to the accepted parts. */
+function mergeResults(parts: readonly Part[], results: Uint8Array): Uint8Array {
+  const { resultsStart, resultsEnd } = response.read(results);
+  const w = new Writer(results.length + 256);
+  let next = 0;
+  for (const part of parts) {
+    if (isRefusal(part)) {
+      const at = beginMessage(w, WriteStepsResponseTag.results);
+      putFrameError(w, StepUpdateResultTag.error, part);
+      endMessage(w, at);
+    } else putBytes(w, WriteStepsResponseTag.results, results.subarray(resultsStart[next], resultsEnd[next++]));
+  }
+  return w.view();
+}

@@ -1,0 +1,43 @@
+// Lists the steps of unfinished and finished jobs, and sends signals. `WriteSteps` is in `../native`.
+import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { commandRule, isRefusal, Verb } from "@corvo/protocol";
+import { diskRefusal } from "../../rpc/admission.js";
+import { command } from "../../rpc/commands.js";
+import { callerOf } from "../../rpc/context.js";
+import type { RpcDeps } from "../../rpc/deps.js";
+import { jobNotFound, queryJob, withWarmValues } from "../../rpc/find-job.js";
+import type { Handlers } from "../../rpc/service.js";
+import { callOf } from "../../util/call-context.js";
+
+export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
+  const rule = commandRule(Verb.SIGNAL);
+  const signal = command(deps, StepService.method.signalJob);
+  // On a full disk, a large signal is treated like a new job: it is rejected unless the request is a retry.
+  const signalIfRetried = command(deps, StepService.method.signalJob, {
+    ...rule,
+    validate(bytes, options) {
+      const valid = rule.validate(bytes, options);
+      return isRefusal(valid) ? valid : { ...valid, addsJobs: true };
+    },
+  });
+  return {
+    signalJob: (request, context) =>
+      (diskRefusal(deps, callOf(context), request.valueJson.length) ? signalIfRetried : signal)(request, context),
+
+    async listSteps({ jobId, cursor }, context) {
+      const readPage = () =>
+        queryJob(deps, () => callerOf(callOf(context)), jobId, {
+          live: (engine, id) => engine.liveSteps(id, cursor),
+          archived: (engine, bytes) => engine.archivedSteps(bytes, cursor),
+        });
+      const page = await withWarmValues(deps, readPage, (found) => found?.values ?? []);
+      if (page === undefined) throw jobNotFound(jobId);
+      // Copying the messages reads their values, which must happen before the job can change.
+      return {
+        ...page,
+        steps: page.steps.map((one) => ({ ...one })),
+        unreadSignals: page.unreadSignals.map((one) => ({ ...one })),
+      };
+    },
+  };
+}
