@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// attempt calls the handler with its middleware, and maps its error to an outcome.
-func (w *Worker) attempt(ctx context.Context, d *Delivery) error {
+// callHandler calls the handler with its middleware, and maps its error to an outcome. stepCaller looks for its name.
+func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	h := d.handler
 	if h == nil {
 		return fmt.Errorf("this worker has no handler for queue %q; add one with corvo.Handle", d.Queue)
@@ -35,7 +35,7 @@ func (w *Worker) applyOnError(h *handler, err error) error {
 	if err == nil {
 		return nil
 	}
-	if known := new(*outcome); errors.As(err, known) {
+	if known := new(*outcome); errors.As(err, known) || errors.Is(err, ErrSuspended) || errors.Is(err, StepFailed) {
 		return err
 	}
 	for _, onError := range []func(error) error{h.onError, w.o.onError} {
@@ -77,7 +77,7 @@ func handlerTimeout(limit time.Duration) *Error {
 	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message}
 }
 
-// ending is what the worker must report about an attempt. Both fields are nil if a step has already finished the job.
+// ending is what the worker must report about an attempt. Both fields are nil if a commit has already finished the job.
 type ending struct {
 	ack *corvov1.AckBatchItem // for a completed job or a finished iteration
 	// outcome is a failure, a release or a cancellation.
@@ -115,10 +115,13 @@ func (w *Worker) settle(d *Delivery, end ending) {
 		return
 	}
 	w.taskLocked(func() {
+		d.closeOutput()
 		switch o := end.outcome; {
 		case o == nil:
 			w.forget(d)
 			w.emit(WorkerEvent{Type: EventAcked, Job: d})
+		case o.kind == outcomeSuspend:
+			w.suspend(d, o)
 		case o.isFailure():
 			w.fail(d, o)
 		default:

@@ -47,7 +47,7 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Att
 		return bridge.Attempt{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
 	d := newDelivery(w.client, job)
-	d.handler = h
+	d.worker, d.handler = w, h
 	ctx, d.cancel = context.WithCancelCause(ctx)
 	defer d.cancel(nil)
 	d.fetchedAt = time.Now()
@@ -57,7 +57,7 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Att
 	if d.TimeLimit > 0 {
 		defer time.AfterFunc(d.TimeLimit, func() { d.end(d.lossReason()) }).Stop()
 	}
-	err := w.attempt(ctx, d)
+	err := w.execute(ctx, d)
 	if d.endedBy(Timeout) {
 		err = d.lostError()
 	}

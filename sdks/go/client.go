@@ -163,12 +163,12 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 		}
 		message.Set(field, protoreflect.ValueOfString(o.requestID))
 	}
-	if o.note != "" {
-		field := fields.ByName("note")
+	for name, option := range o.fields {
+		field := fields.ByName(name)
 		if field == nil || message.Has(field) {
-			return errNoNote()
+			return option.misplaced()
 		}
-		message.Set(field, protoreflect.ValueOfString(validText(o.note)))
+		message.Set(field, protoreflect.ValueOf(option.value))
 	}
 	if field := fields.ByName("min_index"); field != nil && c.reads.minIndex > 0 {
 		message.Set(field, protoreflect.ValueOfUint64(c.reads.minIndex))
@@ -178,8 +178,6 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 	}
 	return nil
 }
-
-func errNoNote() *Error { return invalid("note", "is not an option of this call; remove WithNote") }
 
 // newRequestID returns a random ID. Its prefix tells the server that every retry has exactly the same bytes.
 func newRequestID() string {

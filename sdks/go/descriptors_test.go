@@ -27,10 +27,11 @@ var notOffered = map[string][]string{
 	"the SDK sets another field with the same meaning": {
 		"EnqueueRequest.expire_after", "EnqueueRequest.retry_base_delay_ms", "EnqueueRequest.retry_max_delay_ms",
 		"EnqueueRequest.chain_id", "EnqueueRequest.chain_step", "EnqueueRequest.chain_config_json", "AckRequest.ack_status",
-		"SetApprovalPolicyRequest.tag_key", "SetApprovalPolicyRequest.tag_value",
+		"SetApprovalPolicyRequest.tag_key", "SetApprovalPolicyRequest.tag_value", "HeartbeatJobUpdate.stream_delta",
 	},
 	"WithNamespace selects the namespace": {"SetBudgetRequest.namespace", "DeleteBudgetRequest.namespace"},
-	"the server does not store it":        {"AckRequest.trace_json", "AckRequest.exit_reason", "HeartbeatJobUpdate.stream_delta"},
+	"the server does not store it":        {"AckRequest.trace_json", "AckRequest.exit_reason"},
+	"the server sets it":                  {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
 	"it is for the dashboard, the command line or importers": {
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
 		"EnqueueRequest.ending",
@@ -113,7 +114,7 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
-	return slices.Contains([]protoreflect.Name{"request_id", "note", "min_index", "validate_only"}, field.Name())
+	return slices.Contains([]protoreflect.Name{"request_id", "note", "step", "from_step", "from_start", "min_index", "validate_only"}, field.Name())
 }
 
 // isHidden reports whether a field is for the server's own use.

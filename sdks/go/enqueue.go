@@ -230,8 +230,8 @@ func requestIDOf(options []CallOption) (string, error) {
 	for _, option := range options {
 		option.applyToCall(&o)
 	}
-	if o.note != "" {
-		return "", errNoNote()
+	for _, option := range o.fields {
+		return "", option.misplaced()
 	}
 	if o.requestID == "" {
 		return newRequestID(), nil

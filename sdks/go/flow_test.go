@@ -219,7 +219,7 @@ func TestNoCallSendsAnOptionThatTheServerWouldIgnore(t *testing.T) {
 	expect("time_limit_ms", err)
 	_, err = client.Schedules.Put(ctx, "s", "@daily", timed{}, corvo.Schedule{})
 	expect("time_limit_ms", err)
-	_, err = client.Step(ctx, "job", 1, corvo.Step{Jobs: []corvo.NewJob{corvo.Add(timed{})}})
+	_, err = client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(timed{})}})
 	expect("time_limit_ms", err)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithScheduleSet("app"))
 	corvo.Handle(worker, func(context.Context, *corvo.Job[timed]) error { return nil },

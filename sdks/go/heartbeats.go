@@ -71,6 +71,8 @@ func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Dur
 			d.renewed(one)
 			if one.Lost {
 				w.lose(d)
+			} else if e := d.currentExecution(); e != nil {
+				e.refresh(said.StepsCursor)
 			}
 		}
 	}

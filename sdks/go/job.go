@@ -26,7 +26,7 @@ type Delivery struct {
 	Queue string
 	// RawPayload is the payload as it was sent.
 	RawPayload json.RawMessage
-	// Attempt is the number of this attempt, starting at 1.
+	// Attempt is the number of this attempt, starting at 1. It can exceed MaxAttempts, because each durable step has its own attempts.
 	Attempt     int
 	MaxAttempts int
 	// Releases is how many times the job has been snoozed or released. These do not count as attempts.
@@ -38,7 +38,7 @@ type Delivery struct {
 	Fence uint64
 	// Lease is how long the job stays reserved for this worker without a heartbeat.
 	Lease time.Duration
-	// Agent holds the iteration, cost and limits of an agent job. It is nil for other jobs.
+	// Agent holds the iteration, cost and limits of an agent job. Other jobs have it only after their first [Continue] or [Hold].
 	Agent *AgentPosition
 	// Flow holds the job's limits, group and sequence. It is nil if the job has none of them.
 	Flow *Flow
@@ -49,9 +49,13 @@ type Delivery struct {
 	// Traceparent is the producer's W3C trace context, if there is one.
 	Traceparent string
 
-	client     *Client
-	checkpoint string
-	tags       string
+	client         *Client
+	checkpoint     string
+	tags           string
+	worker         *Worker // nil for a job from Client.Fetch
+	scope          scope
+	stepsCursor    string // empty if the job had no steps when it was fetched
+	attemptsBefore int    // do not count towards MaxAttempts
 
 	// The worker's mutex guards these fields.
 	handler   *handler
@@ -65,9 +69,13 @@ type Delivery struct {
 	artifacts      []Artifact
 	charges        map[string]int // the sum of the calls of Charge, by limit
 	exitsChain     bool
-	acknowledged   bool // by a step: nothing is left to report
+	acknowledged   bool // by a commit: nothing is left to report
 	lostBy         *Error
 	leaseExpiresAt time.Time
+	execution      *execution    // nil until the job has steps
+	output         *outputBuffer // nil until the handler writes something
+	hasReturned    bool
+	isOutputClosed bool
 }
 
 type deliveryState int
@@ -95,6 +103,7 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: decodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
 		Flow: decodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
+		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore),
 	}
 }
 
@@ -163,7 +172,7 @@ func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 		_, err = d.beat(ctx, Beat{Checkpoint: json.RawMessage(text)})
 		return err
 	}
-	_, err = d.Step(ctx, Step{Checkpoint: json.RawMessage(text), Keep: true})
+	_, err = d.Commit(ctx, Commit{Checkpoint: json.RawMessage(text), Keep: true})
 	if errors.Is(err, StaleFence) || errors.Is(err, WrongState) || errors.Is(err, NotFound) {
 		return leaseLost()
 	}
@@ -179,7 +188,7 @@ func (d *Delivery) Progress(ctx context.Context, progress any) error {
 
 // Usage reports the tokens and cost that were used since the last report, and returns true if the job has exceeded a
 // budget. If that budget holds or cancels the job, the handler's context is cancelled. If a response is lost, the retry
-// can count the usage twice; a [Step] always counts it once.
+// can count the usage twice; a [Commit] always counts it once.
 func (d *Delivery) Usage(ctx context.Context, usage Usage) (over bool, err error) {
 	beaten, err := d.beat(ctx, Beat{Usage: usage})
 	return beaten.OverBudget, err
@@ -191,6 +200,9 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 	}
 	ctx, cancel := withShutdownGrace(ctx)
 	defer cancel()
+	if beat.Progress != nil { // it becomes an entry of the output
+		d.flushOutput(ctx)
+	}
 	beat.Fence, beat.Lease = d.Fence, d.Lease
 	beaten, err := d.client.Heartbeat(ctx, map[string]Beat{d.ID: beat})
 	if err != nil {
@@ -204,25 +216,31 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 	return one, nil
 }
 
-// Step atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job, so that the
-// handler's return value is ignored, unless you set Keep. A step that completes the job also sends the costs from
+// Commit atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job, so that the
+// handler's return value is ignored, unless you set Keep. A commit that completes the job also sends the costs from
 // [Delivery.Charge], unless you set Limits.
-func (d *Delivery) Step(ctx context.Context, step Step) (Stepped, error) {
+func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error) {
 	if err := d.lostError(); err != nil {
-		return Stepped{}, err
+		return Committed{}, err
 	}
 	ctx, cancel := withShutdownGrace(ctx)
 	defer cancel()
-	if !step.Keep && step.Limits == nil {
-		step.Limits = d.limitReports(completed)
+	if e := d.currentExecution(); e != nil && (!commit.Keep || len(commit.Jobs) > 0) {
+		if err := e.haltedWith(); err != nil { // the handler has ignored the error of a step
+			return Committed{}, err
+		}
 	}
-	stepped, err := d.client.Step(ctx, d.ID, d.Fence, step)
-	if err == nil && stepped.State != StateActive {
+	d.flushOutput(ctx)
+	if !commit.Keep && commit.Limits == nil {
+		commit.Limits = d.limitReports(completed)
+	}
+	committed, err := d.client.Commit(ctx, d.ID, d.Fence, commit)
+	if err == nil && committed.State != StateActive {
 		d.mu.Lock()
 		d.acknowledged = true
 		d.mu.Unlock()
 	}
-	return stepped, err
+	return committed, err
 }
 
 // withShutdownGrace lets a handler save a checkpoint although the shutdown has cancelled its context.
@@ -262,10 +280,20 @@ func (d *Delivery) end(reason *Error) {
 	if d.lostBy == nil || d.lostBy.Reason == Shutdown {
 		d.lostBy = reason
 	}
+	if d.execution != nil && reason.Reason != Shutdown {
+		d.execution.endLease(reason)
+	}
 	d.mu.Unlock()
 	if d.cancel != nil {
 		d.cancel(reason)
 	}
+}
+
+// interruption returns why the worker has cancelled the handler's context, or nil.
+func (d *Delivery) interruption() *Error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.lostBy
 }
 
 func (d *Delivery) endedBy(reason Reason) bool {

@@ -102,7 +102,7 @@ type AckOptions struct {
 	Artifacts []Artifact
 	// ExitChain skips the remaining steps of the job's chain.
 	ExitChain bool
-	// AgentStatus applies to agent jobs. "continue" asks for another iteration, "hold" asks for approval, and "done" or an
+	// AgentStatus finishes an iteration. "continue" asks for another iteration, "hold" asks for approval, and "done" or an
 	// empty string completes the job.
 	AgentStatus string
 	// HoldReason tells the approver why the job is held, in at most 4 KiB.

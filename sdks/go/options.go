@@ -11,6 +11,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // ClientOption is an option of [Connect].
@@ -158,15 +160,47 @@ func WithTraceContext(traceparent func(context.Context) string) ClientOption {
 // CallOption is an option of a call that changes something on the server.
 type CallOption interface{ applyToCall(*callOptions) }
 
-type callOptions struct{ requestID, note string }
+type callOptions struct {
+	requestID string
+	fields    map[protoreflect.Name]fieldOption
+}
 
-type noteOption string
+// fieldOption sets a field that only some requests have. tools/protogen/sdk/go.mjs lists these fields too.
+type fieldOption struct {
+	function string
+	field    protoreflect.Name
+	value    any
+}
 
-func (note noteOption) applyToCall(o *callOptions) { o.note = string(note) }
+func (f fieldOption) applyToCall(o *callOptions) {
+	if o.fields == nil {
+		o.fields = make(map[protoreflect.Name]fieldOption)
+	}
+	if f.value != "" {
+		o.fields[f.field] = f
+	}
+}
+
+func (f fieldOption) misplaced() *Error {
+	return invalid(string(f.field), "is not an option of this call; remove "+f.function)
+}
 
 // WithNote records why you made a change, in at most 4 KiB. The note appears in the audit log and in events. It is valid
 // for Cancel, Hold, Approve, Reject, PauseQueue and Search.Bulk, and other calls fail with [InvalidArgument].
-func WithNote(note string) CallOption { return noteOption(note) }
+func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", validText(note)} }
+
+// WithStep names the [Approval] that [Client.Approve] or [Client.Reject] answers. By default, they apply to a hold by an
+// operator or a budget, or else to the job's oldest open question.
+func WithStep(name string) CallOption { return fieldOption{"WithStep", "step", validText(name)} }
+
+// WithFromStep makes [Client.Retry] run this step of a finished job again, and all steps that followed it. By default, a dead
+// or cancelled job continues after its completed steps.
+func WithFromStep(name string) CallOption {
+	return fieldOption{"WithFromStep", "from_step", validText(name)}
+}
+
+// WithFromStart makes [Client.Retry] run all steps of a finished job again. This is the default for a completed job.
+func WithFromStart() CallOption { return fieldOption{"WithFromStart", "from_start", true} }
 
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.
 type RequestIDOption string

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // outcomeKind is how an attempt finishes. corvotest reports these values.
@@ -22,6 +24,7 @@ const (
 	outcomeRateLimited outcomeKind = "rate_limited"
 	outcomeContinue    outcomeKind = "continue"
 	outcomeHold        outcomeKind = "hold"
+	outcomeSuspend     outcomeKind = "suspend"
 )
 
 // outcome is an error with which a handler chooses what happens to its job.
@@ -34,6 +37,9 @@ type outcome struct {
 	iteration Iteration
 	// isUnstarted marks the release of a job that no handler has seen.
 	isUnstarted bool
+	// suspension is what a suspended job waits for, given the records at stepsCursor.
+	suspension  *corvov1.Suspension
+	stepsCursor string
 }
 
 // completed is the outcome of a handler that has returned nil.
@@ -88,7 +94,7 @@ func RateLimited(limit string, pause time.Duration) error {
 	return &outcome{kind: outcomeRateLimited, limit: limit, delay: pause}
 }
 
-// Iteration holds what to store at the end of an agent job's iteration.
+// Iteration holds what to store at the end of a job's iteration.
 type Iteration struct {
 	// Checkpoint is the state for the next iteration, at most 256 KiB as JSON. If it is nil, the previous checkpoint is
 	// kept.
@@ -100,13 +106,14 @@ type Iteration struct {
 	Result any
 }
 
-// Continue returns an outcome that puts an agent job at the back of its queue for another iteration, unless a limit in
-// [Agent] or an approval policy holds the job. To complete an agent job, return nil as usual.
+// Continue returns an outcome that puts the job at the back of its queue for another iteration, unless a limit in
+// [Agent] or an approval policy holds the job. The next iteration starts without durable steps and keeps the unread
+// signals, so any job can use it to loop forever. To complete the job, return nil as usual.
 func Continue(iteration Iteration) error {
 	return &outcome{kind: outcomeContinue, iteration: iteration}
 }
 
-// Hold returns an outcome that holds an agent job until a person approves, rejects or revises it. That person sees the
+// Hold returns an outcome that holds the job until a person approves, rejects or revises it. That person sees the
 // reason, which can be up to 4 KiB.
 func Hold(reason string, iteration Iteration) error {
 	return &outcome{kind: outcomeHold, reason: reason, iteration: iteration}
@@ -125,6 +132,12 @@ func outcomeOf(err error) *outcome {
 			return &wrapped
 		}
 		return o
+	}
+	if errors.Is(err, ErrSuspended) {
+		return &outcome{kind: outcomeSuspend, cause: err}
+	}
+	if errors.Is(err, StepFailed) { // another attempt would get the same recorded failure
+		return &outcome{kind: outcomeDiscard, cause: err}
 	}
 	return &outcome{kind: outcomeFail, cause: err}
 }
@@ -152,7 +165,7 @@ func backtrace(err error) string {
 }
 
 // IsFailure reports whether an error from a handler fails the attempt. Use it in middleware to tell real failures from
-// outcomes such as [Snooze] and [Continue].
+// outcomes such as [Snooze], [Continue] and [ErrSuspended].
 func IsFailure(err error) bool { return outcomeOf(err).isFailure() }
 
 func (o *outcome) isFailure() bool {

@@ -55,7 +55,7 @@ type NewJob struct {
 	options []EnqueueOption
 }
 
-// Add prepares a job for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Step]. It does not send anything. Each job
+// Add prepares a job for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Commit]. It does not send anything. Each job
 // can have its own options, including [WithRequestID].
 func Add(payload Payload, options ...EnqueueOption) NewJob { return NewJob{payload, options} }
 

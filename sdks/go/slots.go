@@ -92,11 +92,17 @@ func (w *Worker) work(ctx context.Context, d *Delivery) {
 			w.changed()
 		}
 	}()
-	err = w.attempt(ctx, d)
+	err = w.execute(ctx, d)
 }
 
 // expire ends an attempt that has reached its handler's time limit.
 func (w *Worker) expire(d *Delivery) {
+	reason := handlerTimeout(d.handler.timeout)
+	w.abandon(d, reason, reason)
+}
+
+// abandon cancels a handler that is still running, and finishes its attempt as if it had returned err.
+func (w *Worker) abandon(d *Delivery, reason *Error, err error) {
 	w.mu.Lock()
 	isRunning := d.state == stateRunning
 	if isRunning {
@@ -106,9 +112,8 @@ func (w *Worker) expire(d *Delivery) {
 	if !isRunning {
 		return
 	}
-	reason := handlerTimeout(d.handler.timeout)
 	w.interrupt(d, reason)
-	end := endingOf(d, w.applyOnError(d.handler, reason))
+	end := endingOf(d, w.applyOnError(d.handler, err))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.settle(d, end)

@@ -7,6 +7,8 @@ package corvo
 //   - prefetch.go, which decides how many jobs are fetched ahead
 //   - slots.go, which runs handlers
 //   - attempt.go, which turns what a handler returns into a report to the server
+//   - execution.go, which runs handlers with durable steps
+//   - output_writer.go, which sends what handlers write to their job's output
 //   - heartbeats.go, which renews leases
 //   - lease_watch.go, which learns of cancelled jobs between two heartbeats
 
@@ -39,6 +41,10 @@ type Worker struct {
 	schedules  []*corvov1.PutScheduleRequest // of all handlers, fixed once Run has begun
 	middleware []func(HandlerFunc) HandlerFunc
 	health     *health
+
+	stepCache    stepCache
+	stepUpdates  batcher[*corvov1.StepUpdate, *corvov1.StepUpdateResult]
+	outputChunks batcher[*corvov1.OutputChunk, *corvov1.OutputChunkResult]
 
 	stopping context.Context // ends when the shutdown begins
 	stop     context.CancelFunc
@@ -77,6 +83,9 @@ func NewWorker(client *Client, options ...WorkerOption) *Worker {
 	}
 	w.prefetch, w.queues = newPrefetcher(w.o), newQueueOrder(w.o.strict)
 	w.stopping, w.stop = context.WithCancel(context.Background())
+	w.over = context.Background() // corvotest runs handlers without Run
+	w.stepUpdates.send, w.stepUpdates.inFlightMax = w.sendStepUpdates, 2
+	w.outputChunks.send, w.outputChunks.inFlightMax = w.sendOutputChunks, 2
 	return w
 }
 

@@ -284,7 +284,7 @@ func (w *Worker) take(f *frame, jobs []*corvov1.FetchBatchJob) {
 	urgent := 0
 	for _, job := range jobs {
 		d := newDelivery(w.client, job)
-		d.handler, d.fetchedAt = w.handlers[d.Queue], now
+		d.worker, d.handler, d.fetchedAt = w, w.handlers[d.Queue], now
 		if other := w.held[d.ID]; other != nil {
 			earlier = append(earlier, other)
 		}

@@ -193,6 +193,8 @@ const (
 	EventFailed         WorkerEventType = "failed"          // The server has recorded a failed attempt.
 	EventFailRefused    WorkerEventType = "fail_refused"    // A failed attempt could not be reported.
 	EventReleased       WorkerEventType = "released"        // The job was released, snoozed or rate limited.
+	EventSuspended      WorkerEventType = "suspended"       // The job has left the worker to wait for a step.
+	EventOutputDropped  WorkerEventType = "output_dropped"  // The server has rejected some of the job's output.
 	EventCancelled      WorkerEventType = "cancelled"       // The handler has cancelled the job.
 	EventReleaseRefused WorkerEventType = "release_refused" // The job could not be released or cancelled.
 	EventLeaseLost      WorkerEventType = "lease_lost"      // The job was cancelled, or its lease or time limit expired.
@@ -229,6 +231,7 @@ var eventMessages = map[WorkerEventType]string{
 	EventReleaseRefused: "could not release a job; it runs again when its lease expires",
 	EventLeaseLost:      "lost a job's lease, because the job was cancelled or its lease or time limit expired",
 	EventAckRefused:     "the server rejected a job's result",
+	EventOutputDropped:  "the server rejected a job's output; the job continues without it",
 	EventGivenUp:        "a job did not finish within the shutdown timeout",
 	EventStuck:          "a handler is still running long after it was cancelled, so another job gets its slot",
 	EventOrdered:        "received a command from an operator",
@@ -238,7 +241,7 @@ var eventMessages = map[WorkerEventType]string{
 func logEvent(e WorkerEvent) {
 	level := slog.LevelWarn
 	switch e.Type {
-	case EventStarted, EventAcked, EventReleased, EventCancelled:
+	case EventStarted, EventAcked, EventReleased, EventSuspended, EventCancelled:
 		return
 	case EventOrdered:
 		level = slog.LevelInfo

@@ -361,7 +361,7 @@ func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
 		for n := range job.Payload.Pages {
 			pages = append(pages, corvo.Add(corvo.To(queue, n)))
 		}
-		_, err := job.Step(ctx, corvo.Step{Result: len(pages), Jobs: pages})
+		_, err := job.Commit(ctx, corvo.Commit{Result: len(pages), Jobs: pages})
 		return err
 	})
 	start(t, worker)

@@ -33,7 +33,7 @@ func TestWork(t *testing.T) {
 		case "loop":
 			return corvo.Continue(corvo.Iteration{Checkpoint: 2, Usage: corvo.Usage{CostUSD: 1}})
 		case "step":
-			_, err := job.Step(ctx, corvo.Step{Result: 5, Jobs: []corvo.NewJob{corvo.Add(corvo.To("mail", 1))}})
+			_, err := job.Commit(ctx, corvo.Commit{Result: 5, Jobs: []corvo.NewJob{corvo.Add(corvo.To("mail", 1))}})
 			return err
 		}
 		var last map[string]int
@@ -69,12 +69,12 @@ func TestWork(t *testing.T) {
 
 func TestWorkTellsHowTheIterationOfAnAgentEnds(t *testing.T) {
 	worker := corvo.NewWorker(corvotest.Recorder(t))
-	var stepped corvo.Stepped
+	var committed corvo.Committed
 	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[order]) (err error) {
 		if job.Payload.ID == "returned" {
 			return corvo.Hold("ask", corvo.Iteration{})
 		}
-		stepped, err = job.Step(ctx, corvo.Step{AgentStatus: job.Payload.ID, HoldReason: "ask"})
+		committed, err = job.Commit(ctx, corvo.Commit{AgentStatus: job.Payload.ID, HoldReason: "ask"})
 		return err
 	})
 	for id, wanted := range map[string]struct {
@@ -86,10 +86,10 @@ func TestWorkTellsHowTheIterationOfAnAgentEnds(t *testing.T) {
 		"done":     {"complete", "", corvo.StateCompleted},
 		"returned": {outcome: "hold"},
 	} {
-		stepped = corvo.Stepped{}
+		committed = corvo.Committed{}
 		done := corvotest.Work(t, worker, order{id}, corvo.WithAgent(corvo.Agent{MaxIterations: 5}))
-		if done.Outcome != wanted.outcome || stepped.State != wanted.state || stepped.HoldReason != wanted.reason {
-			t.Errorf("%s: %+v, %+v", id, done, stepped)
+		if done.Outcome != wanted.outcome || committed.State != wanted.state || committed.HoldReason != wanted.reason {
+			t.Errorf("%s: %+v, %+v", id, done, committed)
 		}
 	}
 }

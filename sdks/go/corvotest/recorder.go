@@ -95,7 +95,7 @@ type recorder struct {
 	checkpoints []json.RawMessage
 	progress    []json.RawMessage
 	usage       corvo.Usage
-	stepped     *corvov1.StepRequest
+	committed   *corvov1.StepRequest
 }
 
 var errNoServer = connect.NewError(connect.CodeUnimplemented, errors.New("this call needs a server, and corvotest.Recorder has none; use corvotest.Start"))
@@ -213,7 +213,7 @@ func (r *recorder) Step(
 	step := request.Msg
 	answer := &corvov1.StepResponse{State: "active"}
 	if !step.Keep {
-		r.stepped = step
+		r.committed = step
 		switch step.AgentStatus {
 		case "continue":
 			answer.State = "pending"

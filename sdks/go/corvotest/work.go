@@ -70,7 +70,7 @@ func (r *recorder) begin(id string) (job *corvov1.FetchBatchJob, before int) {
 	defer r.mu.Unlock()
 	added := r.added[len(r.added)-1]
 	r.added = r.added[:len(r.added)-1]
-	r.checkpoints, r.progress, r.usage, r.stepped = nil, nil, corvo.Usage{}, nil
+	r.checkpoints, r.progress, r.usage, r.committed = nil, nil, corvo.Usage{}, nil
 	request := r.requests[id]
 	job = &corvov1.FetchBatchJob{
 		JobId: id, Queue: added.Queue, PayloadJson: string(added.Payload), Attempt: 1, MaxRetries: 3, LeaseDuration: 60,
@@ -93,7 +93,7 @@ func (r *recorder) end(attempt bridge.Attempt, before int) Done {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	done := Done{Outcome: attempt.Outcome, Err: attempt.Err, Delay: attempt.Delay, Limit: attempt.Limit, Charges: attempt.Charges}
-	if step := r.stepped; step != nil { // what the handler returned does not count
+	if step := r.committed; step != nil { // what the handler returned does not count
 		done = Done{Outcome: "complete", Result: raw(step.ResultJson), Charges: attempt.Charges}
 		if step.AgentStatus == "continue" || step.AgentStatus == "hold" {
 			done.Outcome = step.AgentStatus

@@ -106,9 +106,11 @@ function startingWith(name, comment) {
   return verb === undefined ? text : `${name} ${verb}${lowerFirst(text)}`;
 }
 
-/** A plain `note` is not among a call's options, because the call option WithNote sets it. */
-function ownOptions({ options }) {
-  return options.filter((value) => value.name !== "note" || value.mayBeUnset);
+/** These fields are not in a call's struct of options, because call options such as WithNote set them. */
+const callOptionFields = ["note", "step", "from_step", "from_start"];
+
+function ownOptions({ options, changes }) {
+  return options.filter((value) => !changes || !callOptionFields.includes(value.name) || value.mayBeUnset);
 }
 
 /** A value is a pointer only if its zero value could not stand for "not set". */

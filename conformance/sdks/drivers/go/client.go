@@ -21,6 +21,11 @@ type args struct {
 
 	Jobs json.RawMessage
 
+	UniqueKey string
+	Value     json.RawMessage
+	After     uint64
+	Follow    *bool
+
 	Fence        uint64 `json:",string"`
 	RequestID    string
 	Result       json.RawMessage
@@ -234,9 +239,33 @@ var clientVerbs = map[string]clientVerb{
 				return nil, err
 			}
 		}
-		given := stepArgs{list, a.Checkpoint, a.Usage, a.Keep, a.Result, a.AgentStatus, a.HoldReason, a.Limits}
-		stepped, err := c.Step(ctx, a.ID, a.Fence, given.sdk(), a.options()...)
-		return steppedOf(stepped), err
+		given := commitArgs{list, a.Checkpoint, a.Usage, a.Keep, a.Result, a.AgentStatus, a.HoldReason, a.Limits}
+		committed, err := c.Commit(ctx, a.ID, a.Fence, given.sdk(), a.options()...)
+		return committedOf(committed), err
+	},
+	"signalJob": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
+		if a.ID == "" {
+			return c.SignalByKey(ctx, a.Queue, a.UniqueKey, a.Name, value(a.Value))
+		}
+		return c.Signal(ctx, a.ID, a.Name, value(a.Value))
+	}),
+	"steps": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		steps, err := c.Steps(ctx, a.ID)
+		return encoded(steps), err
+	},
+	"output": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		options := []corvo.OutputOption{corvo.WithAfter(a.After)}
+		if a.Follow != nil {
+			options = append(options, corvo.WithFollow(*a.Follow))
+		}
+		entries := []any{}
+		for entry, err := range c.Output(ctx, a.ID, options...) {
+			if err != nil {
+				return nil, err
+			}
+			entries = append(entries, encoded(entry))
+		}
+		return object{"entries": entries}, nil
 	},
 	"revise": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
 		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note})

@@ -18,6 +18,11 @@ import (
 // optionFunctions has the SDK's job options by their names without "With". driver.mjs adds the code that lists the others.
 var optionFunctions = map[string]any{"flow": withFlow}
 
+var callOptionFunctions = map[string]any{
+	"requestId": corvo.WithRequestID, "note": corvo.WithNote, "step": corvo.WithStep, "fromStep": corvo.WithFromStep,
+	"fromStart": corvo.WithFromStart,
+}
+
 // plainName returns a name of either side in lower case and without its unit.
 func plainName(name string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.TrimSuffix(name, "Ms"), "Seconds"))
@@ -128,7 +133,7 @@ func invoke(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		in = append(in, decode(one.Name, one.Value, method.Type().In(len(in))))
 	}
 	var callOptions []reflect.Value
-	for name, with := range map[string]any{"requestId": corvo.WithRequestID, "note": corvo.WithNote} {
+	for name, with := range callOptionFunctions {
 		if raw, ok := a.Options[name]; ok {
 			callOptions = append(callOptions, callWith(with, name, raw))
 			delete(a.Options, name)

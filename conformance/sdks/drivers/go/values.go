@@ -207,7 +207,7 @@ func deliveryOf(j *corvo.Delivery) object {
 	})
 }
 
-type stepArgs struct {
+type commitArgs struct {
 	Jobs        []newJob
 	Checkpoint  json.RawMessage
 	Usage       corvo.Usage
@@ -218,14 +218,14 @@ type stepArgs struct {
 	Limits      limitReports
 }
 
-func (s stepArgs) sdk() corvo.Step {
-	return corvo.Step{
+func (s commitArgs) sdk() corvo.Commit {
+	return corvo.Commit{
 		Jobs: jobs(s.Jobs), Checkpoint: value(s.Checkpoint), Usage: s.Usage, Keep: s.Keep, Result: value(s.Result),
 		AgentStatus: s.AgentStatus, HoldReason: s.HoldReason, Limits: s.Limits.sdk(),
 	}
 }
 
-func steppedOf(s corvo.Stepped) object {
+func committedOf(s corvo.Committed) object {
 	ids := make([]string, len(s.Added))
 	for i, added := range s.Added {
 		ids[i] = added.ID

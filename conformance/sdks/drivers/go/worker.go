@@ -34,15 +34,16 @@ type workerArgs struct {
 			Name, Cron string
 			Payload    json.RawMessage
 		}
-		Echo   bool
-		Weight *float64
+		Echo    bool
+		Program []instruction
+		Weight  *float64
 	}
 	Outcome outcome
 	Value   json.RawMessage
 	Limit   string
 	Cost    float64
 	Usage   corvo.Usage
-	stepArgs
+	commitArgs
 }
 
 type workerOptions struct {
@@ -152,7 +153,7 @@ func (o outcome) end(ctx context.Context, delivery *corvo.Delivery) error {
 	case o.Hold != nil:
 		return corvo.Hold(o.Hold.Reason, o.Hold.iteration.sdk())
 	case o.Done != nil:
-		_, err := delivery.Step(ctx, corvo.Step{Result: value(o.Done.Result), Usage: o.Done.Usage})
+		_, err := delivery.Commit(ctx, corvo.Commit{Result: value(o.Done.Result), Usage: o.Done.Usage})
 		return err
 	}
 	return delivery.SetResult(value(o.Return))
@@ -193,9 +194,9 @@ func init() {
 		}
 		if which.Run != "" {
 			return withRun(func(r *run, a workerArgs) (any, error) {
-				a.stepArgs.Usage = a.Usage
-				stepped, err := r.delivery.Step(r.ctx, a.stepArgs.sdk())
-				return steppedOf(stepped), err
+				a.commitArgs.Usage = a.Usage
+				committed, err := r.delivery.Commit(r.ctx, a.commitArgs.sdk())
+				return committedOf(committed), err
 			})(d, raw)
 		}
 		var a args
@@ -313,7 +314,9 @@ func (d *driver) work(a workerArgs) (any, error) {
 		if handler.Weight != nil {
 			options = append(options, corvo.WithWeight(whole("weight", *handler.Weight)))
 		}
-		if handler.Echo {
+		if handler.Program != nil {
+			d.addProgramHandler(worker, a.Worker, handler.Queue, handler.Program, options...)
+		} else if handler.Echo {
 			d.addEchoHandler(worker, a.Worker, handler.Queue, options...)
 		} else {
 			d.addHandler(worker, a.Worker, handler.Queue, options...)
@@ -352,6 +355,12 @@ func (d *driver) addEchoHandler(worker *corvo.Worker, name, queue string, option
 
 // begin reports that a handler has started.
 func (d *driver) begin(ctx context.Context, worker string, delivery *corvo.Delivery) *run {
+	r := d.newRun(ctx, delivery)
+	d.write(object{"event": "started", "worker": worker, "run": r.name, "job": deliveryOf(delivery)})
+	return r
+}
+
+func (d *driver) newRun(ctx context.Context, delivery *corvo.Delivery) *run {
 	r := &run{ctx: ctx, delivery: delivery, outcome: make(chan outcome, 1)}
 	d.mu.Lock()
 	d.started++
@@ -359,7 +368,6 @@ func (d *driver) begin(ctx context.Context, worker string, delivery *corvo.Deliv
 	d.runs[r.name] = r
 	delete(d.runs, strconv.Itoa(d.started-runsKept))
 	d.mu.Unlock()
-	d.write(object{"event": "started", "worker": worker, "run": r.name, "job": deliveryOf(delivery)})
 	return r
 }
 

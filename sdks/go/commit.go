@@ -1,6 +1,6 @@
 package corvo
 
-// This file defines steps, which save a checkpoint, report usage and enqueue child jobs atomically.
+// This file defines commits, which save a checkpoint, report usage and enqueue child jobs atomically.
 
 import (
 	"context"
@@ -36,15 +36,15 @@ func (u Usage) wire() *corvov1.UsageReport {
 	}
 }
 
-// Step holds the changes that a step makes. Either all of them take effect, or none does.
-type Step struct {
+// Commit holds the changes that a commit makes. Either all of them take effect, or none does.
+type Commit struct {
 	// Jobs lists up to 10,000 jobs to enqueue. They become children of this job unless they have [WithParentID].
 	Jobs []NewJob
 	// Checkpoint replaces the job's checkpoint unless it is nil. It can be up to 256 KiB as JSON.
 	Checkpoint any
 	// Usage holds the tokens and cost that were used since the last report.
 	Usage Usage
-	// Keep keeps the job running. By default, the step completes the job, and the handler's return value is ignored.
+	// Keep keeps the job running. By default, the commit completes the job, and the handler's return value is ignored.
 	Keep bool
 	// Result is the job's result, at most 256 KiB as JSON. You cannot combine it with Keep.
 	Result any
@@ -58,46 +58,46 @@ type Step struct {
 	Limits []LimitReport
 }
 
-// Stepped is the result of a step.
-type Stepped struct {
-	// State is the job's state after the step. With Keep, it is active unless a budget has stopped the job. It is pending
+// Committed is the result of a commit.
+type Committed struct {
+	// State is the job's state after the commit. With Keep, it is active unless a budget has stopped the job. It is pending
 	// if an agent job waits for its next iteration.
 	State JobState
-	// Added has one result for each job that the step enqueued.
+	// Added has one result for each job that the commit enqueued.
 	Added []Enqueued
 	// HoldReason says why an agent job is held. It is empty for any other state.
 	HoldReason string
 }
 
-// Step atomically applies a step to a job that you leased with [Client.Fetch]. Pass the job's Fence; with 0, the step
-// applies to whichever lease is current. In a handler, use [Delivery.Step] instead.
-func (c *Client) Step(ctx context.Context, id string, fence uint64, step Step, options ...CallOption) (Stepped, error) {
+// Commit atomically applies a commit to a job that you leased with [Client.Fetch]. Pass the job's Fence; with 0, the commit
+// applies to whichever lease is current. In a handler, use [Delivery.Commit] instead.
+func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Commit, options ...CallOption) (Committed, error) {
 	item, err := ackItem(id, AckOptions{
-		Result: step.Result, Checkpoint: step.Checkpoint, Usage: step.Usage, ExitChain: step.ExitChain,
-		AgentStatus: step.AgentStatus, HoldReason: step.HoldReason, Limits: step.Limits,
+		Result: commit.Result, Checkpoint: commit.Checkpoint, Usage: commit.Usage, ExitChain: commit.ExitChain,
+		AgentStatus: commit.AgentStatus, HoldReason: commit.HoldReason, Limits: commit.Limits,
 	})
 	if err != nil {
-		return Stepped{}, err
+		return Committed{}, err
 	}
-	jobs, err := c.requests(ctx, step.Jobs)
+	jobs, err := c.requests(ctx, commit.Jobs)
 	if err != nil {
-		return Stepped{}, err
+		return Committed{}, err
 	}
 	if len(jobs) > 0 {
 		messages, err := c.messages(ctx, jobs)
 		if err != nil {
-			return Stepped{}, err
+			return Committed{}, err
 		}
 		if len(messages) > 1 {
-			return Stepped{}, &Error{Reason: TooLarge, Code: "invalid_argument", Field: "jobs",
-				Message: "a step can add at most 10,000 jobs or 15 MiB; split the jobs over several steps"}
+			return Committed{}, &Error{Reason: TooLarge, Code: "invalid_argument", Field: "jobs",
+				Message: "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"}
 		}
 	}
 	answer, err := call(ctx, c, c.rpc.worker.Step, &corvov1.StepRequest{
 		JobId:          id,
 		Fence:          fence,
 		Jobs:           jobs,
-		Keep:           step.Keep,
+		Keep:           commit.Keep,
 		ResultJson:     item.ResultJson,
 		CheckpointJson: item.CheckpointJson,
 		Usage:          item.Usage,
@@ -107,7 +107,7 @@ func (c *Client) Step(ctx context.Context, id string, fence uint64, step Step, o
 		Limits:         item.Limits,
 	}, options...)
 	if err != nil {
-		return Stepped{}, err
+		return Committed{}, err
 	}
-	return Stepped{JobState(answer.State), enqueuedIDs(answer.JobIds, answer.Outcomes), answer.HoldReason}, nil
+	return Committed{JobState(answer.State), enqueuedIDs(answer.JobIds, answer.Outcomes), answer.HoldReason}, nil
 }

@@ -1,0 +1,134 @@
+package corvo
+
+// This file has the client's calls for jobs with durable steps: sending signals and listing the steps.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Signal sends a signal to an unfinished job. If the job is not waiting for it yet, the server keeps it for the job's next
+// [WaitFor]. The value can be up to 256 KiB as JSON, and nil is sent as true. Signal fails with [WrongState] if the job has
+// finished, and with [QuotaExceeded] if it has 1,000 unread signals.
+func (c *Client) Signal(ctx context.Context, jobID, name string, value any, options ...CallOption) error {
+	check := new(argumentCheck)
+	request := &corvov1.SignalJobRequest{JobId: jobID, Name: name, ValueJson: check.json("value", value)}
+	_, err := checkedCall(ctx, c, check, c.rpc.step.SignalJob, request, options...)
+	return err
+}
+
+// SignalByKey is like [Client.Signal], for the job that was enqueued in this queue with [WithUniqueKey].
+func (c *Client) SignalByKey(ctx context.Context, queue, uniqueKey, name string, value any, options ...CallOption) error {
+	check := new(argumentCheck)
+	request := &corvov1.SignalJobRequest{Queue: check.queue(queue), UniqueKey: uniqueKey, Name: name, ValueJson: check.json("value", value)}
+	_, err := checkedCall(ctx, c, check, c.rpc.step.SignalJob, request, options...)
+	return err
+}
+
+// JobSteps is the result of [Client.Steps].
+type JobSteps struct {
+	// Steps lists the job's steps in the order of their creation.
+	Steps []StepInfo
+	// UnreadSignals lists the signals that no step has received, oldest first.
+	UnreadSignals []UnreadSignal
+}
+
+// StepInfo is the record of one step.
+type StepInfo struct {
+	Name string
+	// Kind is "run", "wait" or "call".
+	Kind string
+	// State is "open", "completed", "failed" or "cancelled".
+	State string
+	// Result is the function's return value, the signal's value or the child's result, as JSON.
+	Result json.RawMessage
+	// Error and ErrorReason are the Message and the Reason of a failed step's [StepError].
+	Error       string
+	ErrorReason Reason
+	// Attempt is the number of the attempt that recorded the step.
+	Attempt               int
+	StartedAt, FinishedAt time.Time
+	// Signals, Steps and Question say what a wait is for, and Deadline is when it times out.
+	Signals, Steps []string
+	Question       string
+	Deadline       time.Time
+	// Trigger is what completed a wait: "signal", "step", "answer" or "timeout". TriggerName names the signal or step.
+	Trigger, TriggerName string
+	// Approved, Actor and Note are the [Answer] to the question.
+	Approved    bool
+	Actor, Note string
+	// ChildJobID is the ID of the job that a call enqueued. Detached is true if it came from [StartDetached].
+	ChildJobID string
+	Detached   bool
+	// Usage is what has been charged for the step, and ReservedUSD is what is still reserved for it.
+	Usage       Usage
+	ReservedUSD float64
+	// CostEstimated is true if a whole reservation was charged, because a worker lost its lease.
+	CostEstimated bool
+}
+
+// UnreadSignal is a signal that no step has received yet.
+type UnreadSignal struct {
+	Name   string
+	Value  json.RawMessage
+	SentAt time.Time
+}
+
+// Steps returns a job's steps and its unread signals. They remain available after the job has finished.
+func (c *Client) Steps(ctx context.Context, jobID string) (JobSteps, error) {
+	all, err := listSteps(jobID, "", func(request *corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error) {
+		return call(ctx, c, c.rpc.step.ListSteps, request)
+	})
+	return JobSteps{mapList(all.GetSteps(), stepInfoOf), mapList(all.GetUnreadSignals(), func(s *corvov1.UnreadSignal) UnreadSignal {
+		return UnreadSignal{s.Name, rawJSON(s.ValueJson), timeOf(s.SentAt)}
+	})}, err
+}
+
+// listSteps reads all pages after a cursor, and merges them into one response with the steps in the order of their creation.
+func listSteps(
+	jobID, cursor string, read func(*corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error),
+) (*corvov1.ListStepsResponse, error) {
+	records, restarted := make(map[string]*corvov1.StepRecord), false
+	for {
+		page, err := read(&corvov1.ListStepsRequest{JobId: jobID, Cursor: cursor})
+		if err != nil {
+			return nil, err
+		}
+		if page.Restarted {
+			clear(records)
+			restarted = true
+		}
+		for _, record := range page.Steps {
+			records[record.Name] = record
+		}
+		if cursor = page.Cursor; !page.HasMore {
+			page.Restarted, page.Steps = restarted, slices.SortedFunc(maps.Values(records), func(a, b *corvov1.StepRecord) int {
+				return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
+			})
+			return page, nil
+		}
+	}
+}
+
+func stepInfoOf(r *corvov1.StepRecord) StepInfo {
+	info := StepInfo{
+		Name: r.Name, Kind: enumWord("STEP_KIND_", r.Kind), State: enumWord("STEP_STATE_", r.State), Result: rawJSON(r.ResultJson),
+		Error: r.Error, ErrorReason: Reason(r.ErrorReason), Attempt: int(r.Attempt), StartedAt: timeOf(r.StartedAt),
+		FinishedAt: timeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: timeOf(r.Deadline),
+		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
+		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated,
+	}
+	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
+		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)
+	}
+	if u := r.Usage; u != nil {
+		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd}
+	}
+	return info
+}
