@@ -108,6 +108,16 @@ func endingOf(d *Delivery, err error) ending {
 // settle starts to tell the server how an attempt has ended. The caller holds w.mu, and wakes the loop.
 func (w *Worker) settle(d *Delivery, end ending) {
 	d.state = stateFinished
+	if d.closeOutput() { // the server accepts output only while the lease lasts
+		w.taskLocked(func() {
+			d.flushOutput(w.over)
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.settle(d, end)
+			w.changed()
+		})
+		return
+	}
 	if end.ack != nil {
 		bytes := proto.Size(end.ack)
 		w.acks = append(w.acks, pendingAck{d, end.ack, bytes})
@@ -115,7 +125,6 @@ func (w *Worker) settle(d *Delivery, end ending) {
 		return
 	}
 	w.taskLocked(func() {
-		d.closeOutput()
 		switch o := end.outcome; {
 		case o == nil:
 			w.forget(d)

@@ -58,6 +58,8 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Att
 		defer time.AfterFunc(d.TimeLimit, func() { d.end(d.lossReason()) }).Stop()
 	}
 	err := w.execute(ctx, d)
+	d.closeOutput()
+	d.flushOutput(w.over)
 	if d.endedBy(Timeout) {
 		err = d.lostError()
 	}

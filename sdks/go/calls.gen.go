@@ -157,28 +157,15 @@ func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
 	return decodeServerInfo(response), err
 }
 
-// RetryJobOptions holds the options of [Client.Retry].
-type RetryJobOptions struct {
-	// FromStep runs a finished job again from this step, by removing the step's record and the records of all steps
-	// that followed it. By default, a dead or cancelled job continues after its completed steps.
-	FromStep string
-
-	// FromStart runs a finished job again from the beginning, by removing all of its steps. This is the default for
-	// a completed job.
-	FromStart bool
-}
-
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
 // back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
 // fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its
 // unique key.
 //
 // jobID: The ID of the job.
-func (c *Client) Retry(ctx context.Context, jobID string, o RetryJobOptions, options ...CallOption) error {
+func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RetryJobRequest)
 	request.JobId = jobID
-	request.FromStep = o.FromStep
-	request.FromStart = o.FromStart
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
 	return err
 }
@@ -207,41 +194,23 @@ func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) 
 	return err
 }
 
-// ApproveJobOptions holds the options of [Client.Approve].
-type ApproveJobOptions struct {
-	// Step is the name of the step whose question you are answering. The job continues whether you approve or
-	// reject a question. By default, the request applies to a hold by an operator or a budget, or else to the
-	// oldest open question.
-	Step string
-}
-
 // Approve approves a held job, so that it can run.
 //
 // jobID: The ID of the job.
-func (c *Client) Approve(ctx context.Context, jobID string, o ApproveJobOptions, options ...CallOption) error {
+func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.ApproveJobRequest)
 	request.JobId = jobID
-	request.Step = o.Step
 	_, err := checkedCall(ctx, c, check, c.rpc.job.ApproveJob, request, options...)
 	return err
-}
-
-// RejectJobOptions holds the options of [Client.Reject].
-type RejectJobOptions struct {
-	// Step is the name of the step whose question you are answering. The job continues whether you approve or
-	// reject a question. By default, the request applies to a hold by an operator or a budget, or else to the
-	// oldest open question.
-	Step string
 }
 
 // Reject rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
 // revise it instead.
 //
 // jobID: The ID of the job.
-func (c *Client) Reject(ctx context.Context, jobID string, o RejectJobOptions, options ...CallOption) error {
+func (c *Client) Reject(ctx context.Context, jobID string, options ...CallOption) error {
 	check, request := new(argumentCheck), new(corvov1.RejectJobRequest)
 	request.JobId = jobID
-	request.Step = o.Step
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
 	return err
 }

@@ -22,5 +22,8 @@
 // If a handler returns an error, the job is retried after a backoff. To choose another outcome, return [RetryAfter],
 // [Discard], [Snooze], [Cancel] or [Release].
 //
+// A handler can record its progress with [Step], and wait without occupying a worker with [Sleep], [WaitFor], [Approval]
+// and [Call].
+//
 // The package corvotest helps you test your code with or without a server.
 package corvo

@@ -34,10 +34,10 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 		request := &corvov1.SubscribeRequest{
 			Queues: filter.Queues, JobIds: filter.JobIDs, Types: filter.Types, LastEventId: filter.After, FromNow: filter.FromNow,
 		}
-		stream := resumableStream[corvov1.SubscribeRequest, corvov1.SubscribeResponse]{
+		stream := resumableStream[corvov1.SubscribeRequest, corvov1.SubscribeEvent]{
 			client: c, open: c.rpc.worker.Subscribe, request: request, isEndless: true,
 		}
-		err := stream.read(ctx, func(event *corvov1.SubscribeResponse) bool {
+		err := stream.read(ctx, func(event *corvov1.SubscribeEvent) bool {
 			if event.Seq == 0 { // a keep-alive message
 				return true
 			}

@@ -7,7 +7,7 @@ package corvo
 // returns that outcome without running, and whatever the handler returns is ignored. A step reports the halt only once no
 // other step is busy, because an errgroup would otherwise cancel functions whose work could still be recorded.
 //
-// Go also cannot tell whether a goroutine is about to start a step. A job therefore suspends when it has only waited for
+// Go also cannot tell whether a goroutine is about to start a step. A job therefore suspends once no step has been busy for
 // a short time. If a goroutine turns out to have been slower than that, the handler runs again and waits longer.
 
 import (
@@ -26,11 +26,9 @@ import (
 )
 
 const (
-	// How long a job only waits before it suspends, depending on whether its handler calls steps from other goroutines.
+	// How long a job must be idle before it suspends, depending on whether its handler calls steps from other goroutines.
 	sequentialIdleTime = time.Millisecond
 	parallelIdleTime   = 100 * time.Millisecond
-	// rerunsMax limits how often a handler runs again for goroutines that were too slow.
-	rerunsMax = 3
 )
 
 // scope tells steps and loggers where they were called. It is a value of the handler's context.
@@ -83,11 +81,8 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 	return e
 }
 
-// execute calls a job's handler, and returns the attempt's outcome once the job's steps and output have been sent.
+// execute calls a job's handler, and returns the attempt's outcome once the job's steps have been recorded.
 func (w *Worker) execute(ctx context.Context, d *Delivery) error {
-	defer d.closeOutput()
-	d.scope.job = d
-	ctx = context.WithValue(ctx, scopeKey{}, &d.scope)
 	if d.stepsCursor != "" {
 		e := newExecution(d, w.stepCache.take(d.ID))
 		d.setExecution(e)
@@ -96,12 +91,13 @@ func (w *Worker) execute(ctx context.Context, d *Delivery) error {
 			return fmt.Errorf("cannot read the job's steps: %w", err)
 		}
 	}
-	for reruns := 0; ; reruns++ {
+	for reached := 0; ; {
 		e, err := w.executeOnce(ctx, d)
 		if e == nil {
 			return err
 		}
-		if reruns < rerunsMax && e.prepareRerun() {
+		if len(e.used) > reached && e.prepareRerun() { // only while that gets the handler further
+			reached = len(e.used)
 			continue
 		}
 		if kind := e.outcome.kind; kind != outcomeComplete && kind != outcomeContinue && e.records.bytes > 0 {
@@ -127,9 +123,13 @@ func (e *execution) prepareRerun() bool {
 
 // executeOnce calls the handler and waits for its steps. It returns the execution if there is one and its records are valid.
 func (w *Worker) executeOnce(ctx context.Context, d *Delivery) (e *execution, err error) {
+	s := &scope{job: d}
+	d.mu.Lock()
+	d.scope = s
+	d.mu.Unlock()
 	defer func() { // also runs after runtime.Goexit
 		d.mu.Lock()
-		e, d.hasReturned = d.execution, true
+		e, d.scope = d.execution, nil
 		d.mu.Unlock()
 		if e == nil {
 			return
@@ -139,13 +139,13 @@ func (w *Worker) executeOnce(ctx context.Context, d *Delivery) (e *execution, er
 			e = nil // a response may still change the records
 		}
 	}()
-	return nil, w.callHandler(ctx, d)
+	return nil, w.callHandler(context.WithValue(ctx, scopeKey{}, s), d)
 }
 
 func (d *Delivery) setExecution(e *execution) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.execution, d.hasReturned = e, false
+	d.execution = e
 	d.result, d.artifacts = "", nil // the handler starts from the top
 }
 
@@ -178,10 +178,11 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 	}
 	d := s.job
 	d.mu.Lock()
-	if d.execution == nil && !d.hasReturned {
+	hasReturned := s.step == nil && s != d.scope
+	if d.execution == nil && !hasReturned {
 		d.execution = newExecution(d, newStepRecords(d.ID))
 	}
-	e, lostBy, hasReturned := d.execution, d.lostBy, d.hasReturned
+	e, lostBy := d.execution, d.lostBy
 	d.mu.Unlock()
 	if hasReturned {
 		return nil, stepProblem(InvalidArgument, name, "was called after its handler had returned; wait for your goroutines")
@@ -194,7 +195,7 @@ func executionOf(ctx context.Context, name string) (*execution, error) {
 	case caller == callerGoroutine:
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		e.isParallel, e.idleTime = true, max(e.idleTime, parallelIdleTime)
+		e.isParallel = true
 	}
 	return e, nil
 }
@@ -363,11 +364,19 @@ func (e *execution) changed() {
 	switch w := e.job.worker; {
 	case e.busy > 0:
 	case e.outcome != nil:
-		e.timer = time.AfterFunc(w.o.stuckGrace+parallelIdleTime, func() { w.abandon(e.job, errHaltIgnored, e.outcome) })
+		e.timer = time.AfterFunc(w.o.stuckGrace, func() { w.abandon(e.job, errHaltIgnored, e.outcome) })
 		close(e.drained)
 	case len(e.waiters) > 0:
-		e.idleSince, e.timer = time.Now(), time.AfterFunc(e.idleTime, e.suspendIfIdle)
+		e.idleSince, e.timer = time.Now(), time.AfterFunc(e.patience(), e.suspendIfIdle)
 	}
+}
+
+// patience returns how long the job has to be idle before it suspends. The caller holds e.mu.
+func (e *execution) patience() time.Duration {
+	if e.isParallel || e.unreached > 0 { // a goroutine may be on its way to the unreached records
+		return max(e.idleTime, parallelIdleTime)
+	}
+	return e.idleTime
 }
 
 var errHaltIgnored = &Error{Reason: LeaseLost, Code: "aborted", Message: "the handler did not return after a step had returned an error"}
@@ -376,7 +385,7 @@ var errHaltIgnored = &Error{Reason: LeaseLost, Code: "aborted", Message: "the ha
 func (e *execution) suspendIfIdle() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.outcome != nil || e.busy > 0 || len(e.waiters) == 0 || time.Since(e.idleSince) < e.idleTime {
+	if e.outcome != nil || e.busy > 0 || len(e.waiters) == 0 || time.Since(e.idleSince) < e.patience() {
 		return
 	}
 	open, fewest := make(map[string]bool), stepsMax

@@ -53,9 +53,8 @@ type Delivery struct {
 	checkpoint     string
 	tags           string
 	worker         *Worker // nil for a job from Client.Fetch
-	scope          scope
-	stepsCursor    string // empty if the job had no steps when it was fetched
-	attemptsBefore int    // do not count towards MaxAttempts
+	stepsCursor    string  // empty if the job had no steps when it was fetched
+	attemptsBefore int     // do not count towards MaxAttempts
 
 	// The worker's mutex guards these fields.
 	handler   *handler
@@ -74,7 +73,7 @@ type Delivery struct {
 	leaseExpiresAt time.Time
 	execution      *execution    // nil until the job has steps
 	output         *outputBuffer // nil until the handler writes something
-	hasReturned    bool
+	scope          *scope        // nil unless the handler is running
 	isOutputClosed bool
 }
 

@@ -191,10 +191,11 @@ func (d *Delivery) flushOutput(ctx context.Context) {
 	}
 }
 
-// closeOutput sends the remaining output before the attempt's outcome is reported. Later output is dropped.
-func (d *Delivery) closeOutput() {
+// closeOutput makes the job drop later output. It returns true if this is the first call and there may be output to flush.
+func (d *Delivery) closeOutput() bool {
 	d.mu.Lock()
+	defer d.mu.Unlock()
+	wasOpen := !d.isOutputClosed
 	d.isOutputClosed = true
-	d.mu.Unlock()
-	d.flushOutput(d.worker.over)
+	return wasOpen && d.output != nil
 }

@@ -30,6 +30,11 @@ func Recorder(t testing.TB) *corvo.Client {
 	mux.Handle(corvov1connect.NewWorkerServiceHandler(r))
 	const frames = corvov1connect.WorkerServiceStreamLifecycleProcedure
 	mux.Handle(frames, connect.NewUnaryHandler(frames, r.frame))
+	serve(mux, corvov1connect.StepServiceWriteStepsProcedure, r.writeSteps)
+	serve(mux, corvov1connect.StepServiceListStepsProcedure, r.listSteps)
+	serve(mux, corvov1connect.OutputServiceAppendOutputProcedure, r.appendOutput)
+	const output = corvov1connect.OutputServiceReadOutputProcedure
+	mux.Handle(output, connect.NewServerStreamHandlerSimple(output, r.readOutput))
 	mux.HandleFunc("/", refuse)
 	r.handler = mux
 	client, err := corvo.Connect(corvo.WithURL("http://recorder"), corvo.WithRoundTripper(r), corvo.WithTries(1),
@@ -39,6 +44,10 @@ func Recorder(t testing.TB) *corvo.Client {
 	}
 	t.Cleanup(client.Close)
 	return client
+}
+
+func serve[Request, Response any](mux *http.ServeMux, path string, method func(context.Context, *Request) (*Response, error)) {
+	mux.Handle(path, connect.NewUnaryHandlerSimple(path, method))
 }
 
 // Job is a job that the code under test has enqueued.
@@ -96,6 +105,8 @@ type recorder struct {
 	progress    []json.RawMessage
 	usage       corvo.Usage
 	committed   *corvov1.StepRequest
+	working     string // the ID of the job that Work has run last
+	steps       *stepStore
 }
 
 var errNoServer = connect.NewError(connect.CodeUnimplemented, errors.New("this call needs a server, and corvotest.Recorder has none; use corvotest.Start"))

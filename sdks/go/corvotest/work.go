@@ -8,6 +8,7 @@ package corvotest
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 // Done is the result of [Work]: how the attempt finished, and what the handler reported along the way.
 type Done struct {
 	// Outcome is "complete" if the handler returned nil, and "fail" if it returned an ordinary error. Otherwise it is
-	// "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue" or "hold".
+	// "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue", "hold" or "suspend".
 	Outcome string
 	// Err is the error that the handler returned, after [corvo.WithOnError] was applied. It is nil for a completed job.
 	Err error
@@ -37,8 +38,12 @@ type Done struct {
 	Progress []json.RawMessage
 	// Usage is the sum of all reports.
 	Usage corvo.Usage
-	// Added lists the jobs that the handler enqueued, with a step or through the worker's client.
+	// Added lists the jobs that the handler enqueued, with a commit, as children or through the worker's client.
 	Added []Job
+	// Steps lists the job's durable steps in the order of their creation.
+	Steps []corvo.StepInfo
+	// Output lists the logs, text and data that the handler wrote to the job's output.
+	Output []corvo.OutputEntry
 }
 
 // Work runs one job through a worker's handler without a server, and returns what happened. The middleware, the time
@@ -51,21 +56,60 @@ type Done struct {
 // reaches its handler as a list of one item. To pass several items, use corvo.To(queue, items).
 func Work(t testing.TB, worker *corvo.Worker, payload corvo.Payload, options ...corvo.EnqueueOption) Done {
 	t.Helper()
+	return WorkWith(t, worker, payload, Script{}, options...)
+}
+
+// suspensionsMax stops a handler that waits in an endless loop.
+const suspensionsMax = 1_000
+
+// WorkWith is like [Work], with a script for the job's durable steps. The handler runs again from the top after each wait, as
+// it does with a server. It has only one attempt, so pass corvo.WithMaxAttempts(1) to test how it handles a [corvo.StepError].
+func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script Script, options ...corvo.EnqueueOption) Done {
+	t.Helper()
 	r := recorderOf(t, worker.Client())
 	enqueued, err := worker.Client().Enqueue(context.Background(), payload, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, before := r.begin(enqueued.ID)
+	job, before := r.begin(enqueued.ID, script)
 	attempt := bridge.Run(t.Context(), worker, job)
 	if attempt.Outcome == "" {
 		t.Fatal(attempt.Err)
 	}
-	return r.end(attempt, before)
+	for suspensions := 1; attempt.Outcome == "suspend" && r.resume(t, job); suspensions++ {
+		if suspensions > suspensionsMax {
+			t.Fatalf("corvotest: the job was suspended more than %d times; check whether it waits in an endless loop", suspensionsMax)
+		}
+		attempt = bridge.Run(t.Context(), worker, job)
+	}
+	done := r.end(attempt, before)
+	steps, err := worker.Client().Steps(t.Context(), job.JobId)
+	for entry, readErr := range worker.Client().Output(t.Context(), job.JobId, corvo.WithFollow(false)) {
+		done.Output, err = append(done.Output, entry), errors.Join(err, readErr)
+	}
+	if done.Steps = steps.Steps; err != nil {
+		t.Fatal(err)
+	}
+	return done
+}
+
+// resume prepares a suspended job's next delivery. It returns false if nothing wakes the job.
+func (r *recorder) resume(t testing.TB, job *corvov1.FetchBatchJob) bool {
+	t.Helper()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isWoken, err := r.steps.resume()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if job.StepsCursor = r.steps.cursor(); len(r.checkpoints) > 0 {
+		job.CheckpointJson = string(r.checkpoints[len(r.checkpoints)-1])
+	}
+	return isWoken
 }
 
 // begin turns an added job into a leased one.
-func (r *recorder) begin(id string) (job *corvov1.FetchBatchJob, before int) {
+func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, before int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	added := r.added[len(r.added)-1]
@@ -86,6 +130,7 @@ func (r *recorder) begin(id string) (job *corvov1.FetchBatchJob, before int) {
 			IterationTimeout: limits.IterationTimeout,
 		}
 	}
+	r.working, r.steps = id, newStepStore(script, job.MaxRetries)
 	return job, len(r.added)
 }
 

@@ -13,7 +13,7 @@ import (
 
 // Attempt is the end of an attempt.
 type Attempt struct {
-	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue" or "hold".
+	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue", "hold" or "suspend".
 	Outcome string
 	Err     error
 	// Delay is that of "snooze", "retry" and "rate_limited".

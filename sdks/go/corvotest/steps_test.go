@@ -1,0 +1,228 @@
+package corvotest_test
+
+// These tests run durable steps without a server. They cover the helper, and the rules that only the Go runtime needs.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/corvotest"
+)
+
+type anyJob = corvo.Job[any]
+
+func play(t *testing.T, script corvotest.Script, handler func(context.Context, *anyJob) error, options ...corvo.EnqueueOption) corvotest.Done {
+	t.Helper()
+	worker := corvo.NewWorker(corvotest.Recorder(t))
+	corvo.HandleQueue(worker, "flow", handler)
+	return corvotest.WorkWith(t, worker, corvo.To("flow", nil), script, options...)
+}
+
+// expectRun compares the outcome and the steps, written as "complete: a=completed b=open".
+func expectRun(t *testing.T, done corvotest.Done, want string) {
+	t.Helper()
+	got := done.Outcome + ":"
+	for _, step := range done.Steps {
+		got += " " + step.Name + "=" + step.State
+	}
+	if got != want {
+		t.Fatalf("got %q with the error %v, want %q", got, done.Err, want)
+	}
+}
+
+func step(ctx context.Context, name string, do func(context.Context) error) error {
+	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (int, error) { return 1, do(ctx) })
+	return err
+}
+
+func succeed(context.Context) error { return nil }
+
+// group works like errgroup.WithContext.
+func group(ctx context.Context, branches ...func(context.Context) error) (first error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	errs := make(chan error)
+	for _, branch := range branches {
+		go func() { errs <- branch(ctx) }()
+	}
+	for range branches {
+		if err := <-errs; err != nil && first == nil {
+			first = err
+			cancel(err)
+		}
+	}
+	return first
+}
+
+func TestAScriptCompletesEveryKindOfWait(t *testing.T) {
+	script := corvotest.Script{
+		Signals:  map[string][]any{"paid": {12}},
+		Answers:  map[string]corvo.Answer{"review": {Approved: true}},
+		Children: map[string]any{"part/0": "de", "part/1": "fr", "quote": errors.New("no stock")},
+	}
+	done := play(t, script, func(ctx context.Context, job *anyJob) error {
+		_, _ = corvo.Step(ctx, "draft", func(_ context.Context, step *corvo.StepRun) (int, error) {
+			step.Usage(corvo.Usage{CostUSD: 0.02})
+			return 1, nil
+		}, corvo.WithReserveUSD(1))
+		parts, _ := corvo.CallAll[string](ctx, "part", []corvo.Payload{corvo.To("part", 0), corvo.To("part", 1)})
+		review, _ := corvo.Approval(ctx, "review", "Publish?", time.Hour)
+		paid, _, _ := corvo.WaitFor[int](ctx, "paid", time.Hour)
+		_, again, _ := corvo.WaitFor[int](ctx, "again", time.Hour, "paid")
+		child, _ := corvo.Start[int](ctx, "quote", corvo.To("quote", nil))
+		winner, err := corvo.First(ctx, "race", time.Hour, child, corvo.Signal("stop"))
+		_ = corvo.Sleep(ctx, "month", 30*24*time.Hour)
+		return job.SetResult([]any{parts, review.Approved, paid, again, winner.Name, errors.Is(err, corvo.StepFailed)})
+	})
+	if string(done.Result) != `[["de","fr"],true,12,false,"quote",true]` || done.Usage.CostUSD != 0.02 || len(done.Added) != 3 || len(done.Steps) != 9 {
+		t.Fatalf("%s %+v", done.Result, done)
+	}
+}
+
+func TestAHandlerCannotIgnoreAHalt(t *testing.T) {
+	var nilError *corvo.StepError
+	for _, c := range []struct {
+		want, message string
+		first         func(context.Context)
+	}{
+		{"suspend: a=open", "suspended", func(ctx context.Context) { _, _, _ = corvo.WaitFor[int](ctx, "a", corvo.MaxWait) }},
+		{"suspend: a=open", "suspended", func(ctx context.Context) { panic(corvo.Sleep(ctx, "a", corvo.MaxWait)) }},
+		{"fail:", `"a": broken`, func(ctx context.Context) {
+			_ = step(ctx, "a", func(context.Context) error { return errors.New("broken") })
+		}},
+		{"fail:", `"a": panic: oops`, func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { panic("oops") }) }},
+		{"fail:", "nil pointer", func(ctx context.Context) { _ = step(ctx, "a", func(context.Context) error { return nilError }) }},
+		{"fail:", "Goexit", func(ctx context.Context) {
+			exited := make(chan struct{})
+			go func() {
+				defer close(exited)
+				_ = step(ctx, "a", func(context.Context) error { runtime.Goexit(); return nil })
+			}()
+			<-exited
+		}},
+		{"snooze:", "snooze", func(ctx context.Context) {
+			_ = step(ctx, "a", func(context.Context) error { return corvo.Snooze(time.Hour) })
+		}},
+		{"discard:", `NESTED_STEP: step "b"`, func(outer context.Context) {
+			_ = step(outer, "a", func(context.Context) error { _ = corvo.Sleep(outer, "b", time.Hour); return nil })
+		}},
+		{"discard:", `INVALID_JSON: step "a"`, func(ctx context.Context) {
+			_, _ = corvo.Step(ctx, "a", func(context.Context, *corvo.StepRun) (chan int, error) { return nil, nil })
+		}},
+		{"discard:", `TOO_LARGE: step "a"`, func(ctx context.Context) {
+			_, _ = corvo.Step(ctx, "a", func(context.Context, *corvo.StepRun) ([]byte, error) { return make([]byte, 1<<18), nil })
+		}},
+		{"discard:", `TOO_LARGE: step "a"`, func(ctx context.Context) { _, _ = corvo.CallAll[int](ctx, "a", make([]corvo.Payload, 10_001)) }},
+		{"discard:", "1 to 255 bytes", func(ctx context.Context) { _ = step(ctx, "", succeed) }},
+		{"discard:", `"a" can wait for at most 366 days`, func(ctx context.Context) { _ = corvo.Sleep(ctx, "a", 1<<63-1) }},
+		{"discard:", `"a" cannot be encoded`, func(ctx context.Context) { _, _, _ = corvo.WaitFor[int](ctx, "a", 0, "\xff") }},
+		{"fail: text=completed", `STEP_CHANGED: step "text" has a result that does not fit the type int`, func(ctx context.Context) {
+			_, _, _ = corvo.WaitFor[int](ctx, "text", time.Hour)
+		}},
+	} {
+		t.Run(c.message, func(t *testing.T) {
+			done := play(t, corvotest.Script{Signals: map[string][]any{"text": {"x"}}}, func(ctx context.Context, job *anyJob) error {
+				c.first(ctx)
+				_ = step(ctx, "later", func(context.Context) error { t.Error("a later step ran"); return nil })
+				_, _ = job.Commit(ctx, corvo.Commit{})
+				return nil
+			})
+			if expectRun(t, done, c.want); !strings.Contains(done.Err.Error(), c.message) {
+				t.Fatal(done.Err)
+			}
+		})
+	}
+}
+
+func TestStepsNeedARunningHandler(t *testing.T) {
+	var leaked context.Context
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error { leaked = ctx; return corvo.ErrSuspended }), "fail:")
+	for _, ctx := range []context.Context{t.Context(), leaked} {
+		if err := step(ctx, "a", succeed); !errors.Is(err, corvo.InvalidArgument) {
+			t.Error(err)
+		}
+	}
+}
+
+func TestAFailedAttemptDoesNotCancelParallelSteps(t *testing.T) {
+	started, failed := make(chan struct{}), make(chan struct{})
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		return group(ctx, func(ctx context.Context) error {
+			return step(ctx, "a", func(context.Context) error { <-started; close(failed); return errors.New("broken") })
+		}, func(ctx context.Context) error {
+			return step(ctx, "b", func(ctx context.Context) error {
+				close(started)
+				<-failed
+				time.Sleep(20 * time.Millisecond) // for a cancellation that must not come
+				return ctx.Err()
+			})
+		})
+	}), "fail: b=completed")
+}
+
+func TestAStepThatAPermanentFailureCancelledDoesNotRunAfterTheCompensation(t *testing.T) {
+	started := make(chan struct{})
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		err := group(ctx, func(ctx context.Context) error {
+			return step(ctx, "a", func(context.Context) error { <-started; return corvo.Discard(errors.New("declined")) })
+		}, func(ctx context.Context) error {
+			return step(ctx, "b", func(ctx context.Context) error { close(started); <-ctx.Done(); return ctx.Err() })
+		})
+		if !errors.Is(err, corvo.StepFailed) {
+			return err
+		}
+		return errors.Join(step(ctx, "undo", succeed), corvo.Sleep(ctx, "replay", time.Hour))
+	}), "complete: a=failed b=failed undo=completed replay=completed")
+}
+
+func TestAGoroutineThatMissesTheSuspensionStillRunsItsStep(t *testing.T) {
+	suspended, suspend := context.WithCancel(t.Context())
+	defer suspend()
+	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+		if suspended.Err() != nil {
+			return errors.Join(step(ctx, "ask", succeed), corvo.Sleep(ctx, "reply", corvo.MaxWait))
+		}
+		return group(ctx,
+			func(ctx context.Context) error { defer suspend(); return corvo.Sleep(ctx, "reply", corvo.MaxWait) },
+			func(ctx context.Context) error { <-suspended.Done(); return step(ctx, "ask", succeed) })
+	}), "suspend: reply=open ask=completed")
+}
+
+func TestLogsAndTextReachTheOutputOnce(t *testing.T) {
+	var console strings.Builder
+	logger := slog.New(corvo.NewLogHandler(slog.NewTextHandler(&console, nil))).With("msg", "own").WithGroup("order")
+	long := strings.Repeat("€", 30_000)
+	done := play(t, corvotest.Script{}, func(ctx context.Context, job *anyJob) error {
+		logger.DebugContext(ctx, "hidden")
+		logger.ErrorContext(ctx, "failed", "error", errors.New("why"))
+		_, err := corvo.Step(ctx, "a", func(_ context.Context, step *corvo.StepRun) (bool, error) {
+			step.Log().Info("plain")
+			step.Write(long)
+			return step.Data(long) != nil, nil
+		})
+		if err = errors.Join(err, corvo.Sleep(ctx, "replay", time.Hour)); err != nil {
+			return err
+		}
+		return job.Data(7)
+	})
+	var got string
+	for _, e := range done.Output {
+		got += fmt.Sprintf("%s|%s|%s|%d|%s|%v\n", e.Kind, e.Step, e.Level, len(e.Text), e.Data, e.Reset)
+	}
+	const want = `log||error|6|{"msg":"own","order":{"error":"why"}}|false
+log|a|info|5||false
+text|a||65535||true
+text|a||24465||false
+data|||0|7|false
+`
+	if got != want || string(done.Steps[0].Result) != "true" || !strings.Contains(console.String(), "order.error=why") {
+		t.Fatal(got, console.String())
+	}
+}

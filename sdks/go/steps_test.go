@@ -1,0 +1,137 @@
+package corvo_test
+
+// These tests cover what durable steps do when a worker stops or loses its job. The conformance cases cover the main paths.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+// startFlow runs a worker for one job that has a single attempt, and returns the job's ID and the worker's events.
+func startFlow(
+	t *testing.T, client *corvo.Client, handler func(context.Context) error, options ...corvo.WorkerOption,
+) (id string, events chan corvo.WorkerEventType, stop func()) {
+	queue := queueName(t)
+	events = make(chan corvo.WorkerEventType, 100)
+	worker := corvo.NewWorker(client, append(options, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		if e.Type != corvo.EventStarted && e.Type != corvo.EventConnectionLost {
+			events <- e.Type
+		}
+	}))...)
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, _ *corvo.Job[any]) error { return handler(ctx) })
+	job, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
+	must(t, err)
+	return job.ID, events, start(t, worker)
+}
+
+func runStep(ctx context.Context, name string, do func(context.Context) error) error {
+	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (int, error) { return 1, do(ctx) })
+	return err
+}
+
+func expectJob(t *testing.T, client *corvo.Client, id string, state corvo.JobState, steps int) {
+	t.Helper()
+	if job, err := client.Job(within(t), id); err != nil || job.State != state || job.StepCount != steps {
+		t.Fatalf("want a %s job with %d steps, got %+v, %v", state, steps, job, err)
+	}
+}
+
+func TestAnInterruptedStepIsNotRecordedAsFailed(t *testing.T) {
+	for _, state := range []corvo.JobState{corvo.StatePending, corvo.StateCancelled} {
+		client, _ := connect(t)
+		started, later := make(chan struct{}), make(chan error, 1)
+		id, _, stop := startFlow(t, client, func(ctx context.Context) error {
+			_ = runStep(ctx, "a", func(ctx context.Context) error { close(started); <-ctx.Done(); return ctx.Err() })
+			later <- runStep(ctx, "b", func(context.Context) error { return nil })
+			return nil
+		}, corvo.WithShutdownTimeout(time.Millisecond))
+		receive(t, started)
+		want := corvo.Shutdown
+		if state == corvo.StateCancelled {
+			_, err := client.Cancel(within(t), id)
+			must(t, err)
+			want = corvo.LeaseLost
+		} else {
+			stop()
+		}
+		if err := receive(t, later); !errors.Is(err, want) {
+			t.Fatal(err)
+		}
+		expectJob(t, client, id, state, 0)
+	}
+}
+
+func TestAJobSuspendsEvenIfItsHandlerNeverReturns(t *testing.T) {
+	client, _ := connect(t)
+	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		_ = corvo.Sleep(ctx, "a", time.Hour)
+		<-ctx.Done()
+		return nil
+	}, corvo.WithStuckGrace(time.Millisecond))
+	for receive(t, events) != corvo.EventSuspended {
+	}
+	expectJob(t, client, id, corvo.StateScheduled, 1)
+}
+
+func TestAHeartbeatWakesAWaitWhileAnotherStepRuns(t *testing.T) {
+	client, _ := connect(t)
+	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+		started, slept := make(chan struct{}), make(chan error)
+		go func() { <-started; slept <- corvo.Sleep(ctx, "short", 50*time.Millisecond) }()
+		return runStep(ctx, "long", func(context.Context) error { close(started); return <-slept })
+	}, corvo.WithLease(6*time.Second))
+	receive(t, events)
+	expectJob(t, client, id, corvo.StateCompleted, 2)
+}
+
+// lossyTransport loses every other response to WriteSteps and AppendOutput.
+type lossyTransport struct{ writes atomic.Int32 }
+
+func (l *lossyTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := http.DefaultTransport.RoundTrip(request)
+	path := request.URL.Path
+	if err == nil && (strings.HasSuffix(path, "/WriteSteps") || strings.HasSuffix(path, "/AppendOutput")) && l.writes.Add(1)%2 == 1 {
+		return nil, errors.Join(errors.New("the response was lost"), response.Body.Close())
+	}
+	return response, err
+}
+
+func TestParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
+	const steps = 200
+	t.Cleanup(http.DefaultClient.CloseIdleConnections)
+	client, _ := connect(t, corvo.WithRoundTripper(new(lossyTransport)), corvo.WithTransport(corvo.TransportHTTP1))
+	id, _, _ := startFlow(t, client, func(ctx context.Context) (err error) {
+		errs := make(chan error)
+		for i := range steps {
+			go func() {
+				_, err := corvo.Step(ctx, fmt.Sprint(i), func(_ context.Context, step *corvo.StepRun) (int, error) {
+					step.Write("x")
+					step.Usage(corvo.Usage{CostUSD: 1})
+					return i, nil
+				})
+				errs <- err
+			}()
+		}
+		for range steps {
+			err = errors.Join(err, <-errs)
+		}
+		return errors.Join(err, corvo.Sleep(ctx, "replay", 300*time.Millisecond))
+	})
+	text := ""
+	for entry, err := range client.Output(within(t), id) {
+		must(t, err)
+		text += entry.Text
+	}
+	expectJob(t, client, id, corvo.StateCompleted, steps+1)
+	if job, _ := client.Job(within(t), id); len(text) != steps || job.CostUSD != steps {
+		t.Fatalf("the steps wrote %d times and cost $%v", len(text), job.CostUSD)
+	}
+}
