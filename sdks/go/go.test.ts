@@ -1,9 +1,10 @@
-import { spawn, spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { temporaryDirectory } from "../../server/test/harness.js";
+import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -52,10 +53,13 @@ ${[...flow].map(([, code]) => code).join("")}`;
 }
 
 it.skipIf(skipped)(
-  "the programs of the README compile in a module that requires the SDK",
+  "the programs of the README compile in a module that requires the SDK, and the one with steps runs",
   async () => {
     const folder = temporaryDirectory();
-    const [, first] = /```go\n(package main.*?)```/s.exec(readFileSync(`${root}sdks/go/README.md`, "utf8"))!;
+    const readme = readFileSync(`${root}sdks/go/README.md`, "utf8");
+    const [[, first], [, steps]] = readme.matchAll(/```go\n(package main.*?)```/gs);
+    mkdirSync(join(folder, "steps"));
+    writeFileSync(join(folder, "steps/main.go"), steps);
     writeFileSync(join(folder, "main.go"), first);
     writeFileSync(join(folder, "calls.go"), otherCalls());
     const modules = { "": "sdks/go", "/gen": "gen", "/corvootel": "sdks/go/corvootel" };
@@ -66,6 +70,10 @@ it.skipIf(skipped)(
     await go(folder, "mod", "edit", ...replacements);
     await go(folder, "mod", "tidy");
     await go(folder, "vet", ".");
+    await go(folder, "build", "-o", "article", "./steps");
+    const env = { CORVO_SERVER: (await serveInRealTime()).url };
+    const { stdout } = await promisify(execFile)(join(folder, "article"), { env, timeout: 60_000 });
+    expect(stdout).toBe('On crows\n["de: On crows","fr: On crows"]\n');
   },
   900_000,
 );

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"google.golang.org/protobuf/proto"
@@ -39,7 +40,10 @@ func (w *Worker) updateSteps(ctx context.Context, update *corvov1.StepUpdate) (*
 	}
 }
 
-func meansLostLease(err *Error) bool { return err.Reason == StaleFence || err.Reason == WrongState }
+// meansLostLease tells errors about the job itself from those about one of its new children.
+func meansLostLease(err *Error) bool {
+	return (err.Reason == StaleFence || err.Reason == WrongState || err.Reason == NotFound) && !strings.Contains(err.Field, "call")
+}
 
 // suspend gives up a job's lease until the steps that it waits for have finished.
 func (w *Worker) suspend(d *Delivery, o *outcome) {
