@@ -1,7 +1,8 @@
-// Bundles the command line into one file that starts fast: dist/corvo.mjs, and that of codeQ: dist/codeq.mjs. Server, bench and storage are external and
-// loaded on demand.
+// Bundles the command line into dist/corvo.mjs, and that of codeQ into dist/codeq.mjs. To keep the start fast, code that
+// few commands need is loaded on demand, either from dist/chunks or from its own package.
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -11,8 +12,11 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
   const { version } = JSON.parse(readFileSync(`${here}package.json`, "utf8"));
   const now = process.env.SOURCE_DATE_EPOCH ? new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000) : new Date();
   await build({
-    entryPoints: [here + entry],
-    outfile,
+    entryPoints: { [basename(outfile, ".mjs")]: here + entry },
+    outdir: dirname(outfile),
+    outExtension: { ".js": ".mjs" },
+    splitting: true,
+    chunkNames: "chunks/[name]-[hash]",
     bundle: true,
     platform: "node",
     format: "esm",
@@ -56,6 +60,7 @@ function commit() {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  if (process.argv[2] === undefined) rmSync(`${here}dist/chunks`, { recursive: true, force: true });
   await buildCli(process.argv[2]);
   if (process.argv[2] === undefined) await buildCli(`${here}dist/codeq.mjs`, "src/codeq/main.ts");
 }

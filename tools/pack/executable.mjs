@@ -47,6 +47,7 @@ async function addCorvo(stage) {
   for (const path of [
     "packages/cli/dist/corvo.mjs",
     "packages/cli/dist/codeq.mjs",
+    "packages/cli/dist/chunks",
     "server/dist/server.mjs",
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",

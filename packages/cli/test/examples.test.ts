@@ -12,7 +12,7 @@ import { type Outcome, runCli, shellWords, wellMachine } from "./support/run-cli
 const adminKey = "the-admin-password";
 const nowhere = "http://127.0.0.1:1";
 /** These examples work on files, databases or programs, and have tests of their own. */
-const offline = /^corvo (run|verify|completion|context|login|logout|import|outbox|restore|cluster recover)\b/;
+const offline = /^corvo (run|mcp|verify|completion|context|login|logout|import|outbox|restore|cluster recover)\b/;
 /** These examples need other nodes or a worker, or take long. They only have to get as far as their first request. */
 const unreachable = /^corvo (cluster (add|remove|transfer)|debug profile|seed|enqueue .*wait)/;
 
@@ -101,7 +101,9 @@ const exampleJob = "job_18a3f7c2e41b9a000000000c41";
  * states for as long as the server rejects the state.
  */
 async function runExample(example: string, moreFlags: readonly string[] = []): Promise<Outcome> {
-  const states = example.startsWith("corvo wait") ? ["completed"] : ["active", "held", "dead", "pending", "completed"];
+  const states = /^corvo (wait|logs) /.test(example)
+    ? ["completed"]
+    : ["active", "held", "dead", "pending", "completed"];
   const iterations = /^corvo (replay|iterations) /.test(example) ? 2 : 0;
   let outcome!: Outcome;
   for (const state of states) {

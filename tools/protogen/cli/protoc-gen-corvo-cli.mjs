@@ -25,7 +25,9 @@ function generateTs(schema) {
   extensions = Object.fromEntries(schema.allFiles.flatMap((file) => file.extensions).map((one) => [one.name, one]));
   const rest = methods.filter((method) => restBindings(method, extensions).length > 0);
   const declared = methods.filter((method) => getOption(method, extensions.cli).command !== "");
-  printTypes(schema.generateFile("corvo/rest-types.ts"), rest);
+  // These messages are the data of server-sent events, so no REST method returns them.
+  const streamed = schema.files.flatMap((file) => file.messages).filter(({ name }) => name === "OutputEntry");
+  printTypes(schema.generateFile("corvo/rest-types.ts"), rest, streamed);
   const f = schema.generateFile("corvo/cli.ts");
   f.print(header, "\n\nexport const methods = {");
   for (const method of rest) {
@@ -39,8 +41,8 @@ function generateTs(schema) {
 }
 
 /** Prints an interface for each message that occurs in a response. Fields without `always` can be missing. */
-function printTypes(f, methods) {
-  const messages = new Set();
+function printTypes(f, methods, streamed) {
+  const messages = new Set(streamed);
   const typeOf = (field) => {
     if (field.message?.name === "Timestamp" || field.enum !== undefined) return "string";
     if (field.message !== undefined) return messages.add(field.message) && field.message.name;

@@ -149,6 +149,19 @@ export interface Responses {
   testWebhook: TestWebhookResponse;
 }
 
+export interface OutputEntry {
+  seq?: number;
+  kind: string;
+  at?: string;
+  attempt?: number;
+  step?: string;
+  text?: string;
+  data?: unknown;
+  level?: string;
+  reset?: boolean;
+  state?: string;
+}
+
 export interface PurgeJobsResponse {
   completed: number;
   dead: number;

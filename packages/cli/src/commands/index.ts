@@ -28,6 +28,8 @@ import { deleteJobs, explain, move, reject, retry } from "./jobs.js";
 import { keysGroup } from "./keys.js";
 import { limitGroup, limits } from "./limits.js";
 import { login, logout } from "./login.js";
+import { logs } from "./logs.js";
+import { mcp } from "./mcp.js";
 import { namespacesGroup } from "./namespaces.js";
 import { outboxGroup } from "./outbox.js";
 import { purge } from "./purge.js";
@@ -41,6 +43,7 @@ import { listJobs, search } from "./search.js";
 import { seedGroup } from "./seed.js";
 import { server } from "./server.js";
 import { status } from "./status.js";
+import { signal, steps } from "./steps.js";
 import { retentionGroup, textIndex } from "./storage.js";
 import { subscriptionGroup } from "./subscriptions.js";
 import { top } from "./top.js";
@@ -66,7 +69,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
       wait,
     ],
     ...[batchGroup, chainGroup, dependencies, children, search, listJobs, bulk, errors, errorGroup],
-    ...[declared("operations"), operationGroup, explain],
+    ...[declared("operations"), operationGroup, explain, steps, signal, logs],
   ],
   Workers: [fetch, ack, fail, release, step, run, workerGroup],
   Queues: [
@@ -81,7 +84,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
     textIndex,
   ],
   "Flow control": [limits, limitGroup, groups, declared("weight"), declared("group-depth"), ageing, demand],
-  "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup],
+  "Agents and budgets": [replay, iterations, held, usage, cacheGroup, budgetGroup, approvalPolicyGroup, mcp],
   Schedules: [schedules, scheduleGroup],
   Monitoring: [events, tail, top],
   Operations: [webhookGroup, subscriptionGroup, backup, restore, purge, outboxGroup, importGroup],

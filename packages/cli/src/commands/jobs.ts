@@ -19,6 +19,7 @@ export const retry = rpcCommand("retryJob", {
   examples: [`corvo retry ${exampleId}`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue.",
+    "A dead or cancelled job keeps its completed steps, and continues after them. Use --from-step or --from-start to run steps again.",
   ],
   success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
 });
@@ -33,6 +34,7 @@ export const reject = rpcCommand("rejectJob", {
   ],
   notes: [
     "A rejected job becomes dead, and you can retry it later. With --revise, the job becomes pending again with a full set of attempts.",
+    "If a step has asked a question, the job continues instead, and its handler receives the rejection.",
   ],
   prepare({ request: { revise, payload, checkpoint } }) {
     if (!revise && (payload || checkpoint)) throw usageFailure("--payload and --checkpoint need --revise");

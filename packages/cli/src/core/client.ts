@@ -84,7 +84,7 @@ export class Client {
   private readonly bases: readonly URL[];
   private current = 0;
   /** Connection pools, keyed by URL protocol. */
-  private readonly agents = new Map<string, http.Agent>();
+  private agents = new Map<string, http.Agent>();
   /** Resolves once the server is known to support dry runs. */
   private dryRunCheck: Promise<void> | undefined;
   /** The optional features that each server listed when it was last asked. */
@@ -115,6 +115,13 @@ export class Client {
 
   private get base(): URL {
     return this.bases[this.current];
+  }
+
+  /** Returns a client that sends only this API key, or no credentials if it is empty. It shares this client's connections. */
+  withApiKey(apiKey: string): Client {
+    const client = new Client({ ...this.options, apiKey, token: undefined });
+    client.agents = this.agents;
+    return client;
   }
 
   /** Calls a method of the API. Throws a Failure if the server is unreachable or returns an error. */

@@ -1,0 +1,100 @@
+// The commands for durable steps: `steps` lists a job's steps, and `signal` sends a signal to a job.
+
+import type { StepRecord } from "@corvo/gen/corvo/rest-types.js";
+import { type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
+import { readSteps } from "../core/job-history.js";
+import { singleJobId } from "../input/jobs.js";
+import { readJson } from "../input/json-input.js";
+import { printList } from "../output/listing.js";
+import { oneLine } from "../output/table.js";
+import { shortDuration } from "../text/format.js";
+
+const exampleId = "job_18a3f7c2e41b9a000000000c41";
+
+export const steps: CommandSpec = {
+  name: "steps",
+  args: "<job>",
+  summary: "list a job's durable steps, and what they are waiting for",
+  watch: true,
+  list: true,
+  examples: [`corvo steps ${exampleId}`, `corvo steps ${exampleId} -o wide`],
+  notes: ["To run a finished job again from one of its steps, use corvo retry --from-step."],
+  async run(session, [job]) {
+    const response = await readSteps(session.client, await singleJobId(session, job));
+    printList<StepRecord>(session, response, {
+      rowsField: "steps",
+      empty: "No steps",
+      columns: [
+        { title: "STEP", value: (step) => step.name },
+        { title: "KIND", value: (step) => step.kind },
+        { title: "STATE", value: (step) => step.state },
+        { title: "STARTED", value: (step) => session.time(step.started_at), wide: true },
+        { title: "DURATION", value: duration, right: true },
+        { title: "COST", value: (step) => step.usage?.cost_usd?.toFixed(6), right: true, wide: true },
+        { title: "CHILD", value: (step) => step.child_job_id, wide: true },
+        {
+          title: "DETAILS",
+          value: (step) => (step.state === "open" ? describeWait(step) : describeOutcome(step)),
+          cut: true,
+        },
+      ],
+    });
+    const unread = response.body.unread_signals.map(({ name }) => name);
+    if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
+  },
+};
+
+function duration({ started_at, finished_at }: StepRecord): string | undefined {
+  return started_at && finished_at && shortDuration(Date.parse(finished_at) - Date.parse(started_at));
+}
+
+function describeWait(step: StepRecord): string | undefined {
+  if (step.kind === "run") return step.reserved_usd ? `has reserved $${step.reserved_usd}` : undefined;
+  if (step.kind === "call") return `waiting for ${step.child_job_id}`;
+  if (step.question) return `asking "${step.question}" until ${step.deadline}`;
+  const awaited = [
+    ...(step.signals ?? []).map((name) => `signal ${name}`),
+    ...(step.steps ?? []).map((name) => `step ${name}`),
+  ];
+  return `${awaited.length > 0 ? `waiting for ${awaited.join(" or ")}` : "sleeping"} until ${step.deadline}`;
+}
+
+function describeOutcome(step: StepRecord): string | undefined {
+  const result = JSON.stringify(step.result);
+  switch (step.trigger) {
+    case "answer":
+      return `${step.approved ? "approved" : "rejected"}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;
+    case "timeout":
+      return step.question || step.signals || step.steps ? "timed out" : undefined;
+    case "signal":
+      return `received signal ${step.trigger_name}: ${result}`;
+    case "step":
+      return `step ${step.trigger_name} finished first`;
+    default:
+      return step.error ?? result;
+  }
+}
+
+export const signal: CommandSpec = {
+  name: "signal",
+  args: "<job> <name> [value]",
+  summary: "send a signal to a job",
+  mutates: true,
+  examples: [`corvo signal ${exampleId} paid`, `corvo signal ${exampleId} shipped '{"carrier": "DHL"}'`],
+  flags: [
+    { flags: "--queue <queue>", description: "treat <job> as the unique key of a job in this queue" },
+    requestIdFlag,
+  ],
+  notes: [
+    "The value is JSON, @file, or - for standard input, and its default is true. If no step is waiting for the signal yet, Corvo keeps the signal until a step does.",
+  ],
+  async run(session, [job, name, json], flags) {
+    const queue = flagValue(flags, "queue");
+    const target = queue === undefined ? { job_id: await singleJobId(session, job) } : { queue, unique_key: job };
+    const value = json === undefined ? undefined : await readJson(session.io, "value", json);
+    const response = await session.client.call("signalJob", { ...target, name, value, request_id: flags.requestId });
+    const { job_id: id, step } = response.body;
+    const outcome = step ? `received by step ${oneLine(step)}` : "kept until a step waits for it";
+    session.printChange(response, id || job, `Signal ${name} sent to ${id}, and ${outcome}`);
+  },
+};

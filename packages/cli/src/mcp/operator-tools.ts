@@ -1,0 +1,161 @@
+// The built-in MCP tools, with which an agent inspects and operates Corvo. Most of them call one method of the API, and
+// take the types and descriptions of their arguments from that method's proto.
+
+import { methods } from "@corvo/gen/corvo/cli.js";
+import type { McpServer } from "@modelcontextprotocol/server";
+import * as z from "zod";
+import type { ApiRequest, Client, MethodName } from "../core/client.js";
+import { readOutput, readSteps } from "../core/job-history.js";
+import type { Field } from "../input/request-flags.js";
+import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
+import { failureResult, textResult, truncate } from "./results.js";
+
+interface Tool {
+  description: string;
+  inputSchema: z.ZodType<Record<string, unknown>>;
+  isRead: boolean;
+  /** Returns the tool's result as JSON text. */
+  run(client: Client, args: Record<string, unknown>): Promise<string>;
+}
+
+const jsonTypes: Record<Field["kind"], z.ZodType> = {
+  text: z.string().min(1),
+  duration: z.string(),
+  time: z.string().meta({ format: "date-time" }),
+  bool: z.boolean(),
+  integer: z.int(),
+  milliseconds: z.int(),
+  seconds: z.int(),
+  number: z.number(),
+  json: z.unknown(),
+  object: z.record(z.string(), z.unknown()),
+};
+
+/** Declares a tool that offers some fields of a method. */
+function apiTool<M extends MethodName>(method: M, description: string, offered: (keyof ApiRequest<M>)[]): Tool {
+  const fields: readonly Field[] = methods[method].fields;
+  const shape: Record<string, z.ZodType> = {};
+  for (const { name, kind, words, repeated, required, help } of fields) {
+    if (!offered.some((one) => one === name)) continue;
+    const item = words ? z.enum(words) : jsonTypes[kind];
+    const type = (repeated ? item.array() : item).describe(help.join(" ").replace(/\{(\w+)\}/g, "$1"));
+    shape[name] = required || methods[method].routes[0].path.includes(`{${name}}`) ? type : type.optional();
+  }
+  return {
+    description,
+    inputSchema: z.strictObject(shape),
+    isRead: "isRead" in methods[method],
+    run: async (client, args) => (await client.call(method, args as ApiRequest<M>)).text,
+  };
+}
+
+const tools: Record<string, Tool> = {
+  overview: {
+    ...apiTool(
+      "listQueues",
+      "Counts the jobs in each state, and lists the queues that may need attention. Start here.",
+      [],
+    ),
+    run: overview,
+  },
+  list_queues: apiTool("listQueues", "Lists all queues with their job counts, limits and rates.", []),
+  search_jobs: {
+    ...apiTool(
+      "searchJobs",
+      "Finds the jobs that match all given filters, 20 at a time. If the result has a cursor, pass it to get more.",
+      [
+        "queue",
+        "state",
+        "tags",
+        "payload_contains",
+        "error_contains",
+        "error_group",
+        "unique_key",
+        "parent_id",
+        "created_after",
+        "created_before",
+        "cursor",
+      ],
+    ),
+    run: searchJobs,
+  },
+  get_job: {
+    ...apiTool("getJob", "Returns a job with its result, errors, latest steps and latest output.", ["job_id"]),
+    run: (client, args) => describeJob(client, String(args.job_id)),
+  },
+  explain_job: apiTool("explainJob", "Explains why a job is not running, and what would let it run.", ["job_id"]),
+  error_groups: apiTool("listErrorGroups", "Groups recent failures by their cause.", ["queue", "limit"]),
+  enqueue: apiTool("enqueue", "Adds a job to a queue.", [
+    "queue",
+    "payload",
+    "priority",
+    "delay_ms",
+    "unique_key",
+    "tags",
+  ]),
+  retry_job: apiTool("retryJob", "Runs a job again.", ["job_id", "from_step", "from_start"]),
+  cancel_job: apiTool("cancelJob", "Cancels an unfinished job and the child jobs of its steps.", ["job_id", "note"]),
+  signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
+    "job_id",
+    "queue",
+    "unique_key",
+    "name",
+    "value",
+  ]),
+  pause_queue: apiTool("pauseQueue", "Stops a queue from starting jobs. Its running jobs continue.", ["name", "note"]),
+  resume_queue: apiTool("resumeQueue", "Lets a paused queue start jobs again.", ["name"]),
+};
+
+export const operatorToolNames = Object.keys(tools);
+
+export function registerOperatorTools(server: McpServer, client: Client, allowWrites: boolean): void {
+  for (const [name, { description, inputSchema, isRead, run }] of Object.entries(tools)) {
+    if (!isRead && !allowWrites) continue;
+    server.registerTool(name, { description, inputSchema, annotations: { readOnlyHint: isRead } }, (args) =>
+      run(client, args).then(textResult, failureResult),
+    );
+  }
+}
+
+async function overview(client: Client): Promise<string> {
+  const queues = (await client.call("listQueues")).body;
+  const states = ["pending", "active", "scheduled", "retrying", "held", "completed", "dead", "cancelled"] as const;
+  return JSON.stringify({
+    queues: queues.length,
+    jobs: Object.fromEntries(states.map((state) => [state, queues.reduce((sum, queue) => sum + queue[state], 0)])),
+    needs_attention: queues
+      .filter(({ paused, dead, held, why }) => paused || dead > 0 || held > 0 || why)
+      .map(({ name, paused, pending, held, dead, why }) => ({ name, paused, pending, held, dead, why: why?.message })),
+  });
+}
+
+const latestItemsMax = 20;
+
+async function describeJob(client: Client, id: string): Promise<string> {
+  const [job, steps, output] = await Promise.all([
+    client.call("getJob", { job_id: id }),
+    readSteps(client, id),
+    readOutput(client, id),
+  ]);
+  const latest = (items: object[]) => items.slice(-latestItemsMax).map((item) => shorten(JSON.stringify(item), 256));
+  return encodeObject({
+    job: shorten(job.text, 8192),
+    latest_steps: latest(steps.body.steps),
+    unread_signals: latest(steps.body.unread_signals),
+    latest_output: latest(output),
+  });
+}
+
+async function searchJobs(client: Client, filters: Record<string, unknown>): Promise<string> {
+  const { jobs, ...page } = rawFields((await client.call("searchJobs", { ...filters, limit: 20 })).text);
+  return encodeObject({ ...page, jobs: elements(jobs.text)?.map((job) => shorten(job, 512)) });
+}
+
+/** Truncates the long fields of a JSON object, so that one large payload does not push everything else out of a result. */
+function shorten(json: string, fieldBytesMax: number): RawJson {
+  const fields = [...objectFields(json)!].map(([name, value]) => {
+    const short = truncate(value, fieldBytesMax);
+    return [name, short === value ? new RawJson(value) : short];
+  });
+  return new RawJson(encodeObject(Object.fromEntries(fields)));
+}

@@ -1,0 +1,181 @@
+// Runs `corvo mcp` as a process, and talks to it with the official MCP client.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  Client,
+  type ClientOptions,
+  StreamableHTTPClientTransport,
+  type Transport,
+} from "@modelcontextprotocol/client";
+import { TasksClientExtension } from "@modelcontextprotocol/client/ext/tasks";
+import { StdioClientTransport } from "@modelcontextprotocol/client/stdio";
+import { InMemoryTaskStore } from "@modelcontextprotocol/server/ext/tasks";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { serve, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
+import { corvo } from "../../../server/test/process.js";
+import { Rest } from "../../../server/test/rest.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { waitForResult } from "../src/mcp/job-tools.js";
+import { runCli } from "./support/run-cli.js";
+
+const adminKey = "the-admin-password";
+const inputSchema = { type: "object", properties: { topic: { type: "string" } }, required: ["topic"] };
+const research = { name: "research", description: "Researches a topic.", queue: "research", inputSchema };
+const toolsFile = join(temporaryDirectory(), "tools.json");
+
+let server: TestServer;
+let rest: Rest;
+beforeAll(async () => {
+  server = await serve({ "admin-password": adminKey, "strict-requests": "true" });
+  rest = server.rest.with({ "X-API-Key": adminKey });
+  writeFileSync(toolsFile, JSON.stringify([research]));
+});
+
+const envFor = ({ url }: TestServer) => ({ CORVO_SERVER: url, CORVO_API_KEY: adminKey });
+const overStdio = (...flags: string[]) =>
+  new StdioClientTransport({ command: process.execPath, args: [corvo, "mcp", ...flags], env: envFor(server) });
+
+/** Starts the command with `--http`, and returns its port. */
+async function listen(upstream: TestServer, address: string): Promise<number> {
+  const child = spawn(process.execPath, [corvo, "mcp", "--http", address, "--tools", toolsFile], {
+    env: envFor(upstream),
+  });
+  onTestFinished(() => void child.kill());
+  return Number(/:(\d+)\/mcp/.exec(String(await once(child.stderr, "data")))![1]);
+}
+
+async function connect(transport: Transport, options?: ClientOptions) {
+  const client = new Client({ name: "test", version: "1" }, options);
+  onTestFinished(() => client.close());
+  await client.connect(transport);
+  return client;
+}
+
+/** Returns a tool's result as text, which starts with "error:" if the tool failed. */
+async function call(client: Client, name: string, args: Record<string, unknown> = {}): Promise<string> {
+  const { content, isError } = await client.callTool({ name, arguments: args });
+  return `${isError ? "error: " : ""}${(content[0] as { text: string }).text}`;
+}
+
+async function connectWithTasks(port: number, role: string) {
+  const { api_key } = (await rest.post("auth/keys", { name: role, role })).json;
+  const requestInit = { headers: { Authorization: `Bearer ${api_key}` } };
+  const tasks = new TasksClientExtension();
+  await connect(new StreamableHTTPClientTransport(new URL(`http://127.0.0.1:${port}/mcp`), { requestInit }), {
+    extensions: [tasks],
+    capabilities: { elicitation: { form: {} } },
+    versionNegotiation: { mode: "auto" },
+  });
+  return tasks;
+}
+
+/** Calls the tool, and acts as a worker that asks a question. */
+async function startTaskWithQuestion(tasks: TasksClientExtension): Promise<string> {
+  const outcome = await tasks.callTool({ name: "research", arguments: { topic: "crows" } });
+  const { job_id, fence } = await rest.take("research");
+  expect(outcome).toMatchObject({ task: { taskId: job_id, status: "working" } });
+  const steps = [{ name: "review", wait: { question: "Buy the paper?" } }];
+  await rest.post("steps", { updates: [{ job_id, fence, steps, suspend: { steps: ["review"] } }] });
+  return job_id;
+}
+
+test("by default an agent can find out why a job failed, and can change nothing", async () => {
+  await rest.add("mail", { payload: "x".repeat(100_000) });
+  const { job_id, fence } = await rest.take("mail");
+  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "render", run: { result: 1 } }] }] });
+  await rest.post(`fail/${job_id}`, { error: "SMTP timeout", final: true });
+  await server.idle();
+  const client = await connect(overStdio());
+  const json = async (name: string, args = {}) => JSON.parse(await call(client, name, args));
+
+  const { tools } = await client.listTools();
+  expect(tools.map(({ name }) => name).join(" ")).toBe(
+    "overview list_queues search_jobs get_job explain_job error_groups",
+  );
+  expect(await json("overview")).toMatchObject({ jobs: { dead: 1 }, needs_attention: [{ name: "mail" }] });
+  expect(await json("list_queues")).toMatchObject([{ name: "mail" }]);
+  expect(await json("search_jobs", { state: ["dead"] })).toMatchObject({ jobs: [{ id: job_id }] });
+  expect(await json("explain_job", { job_id })).toMatchObject({ state: "dead" });
+  expect(await call(client, "error_groups")).toContain("SMTP timeout");
+  expect(await json("get_job", { job_id })).toMatchObject({
+    job: { payload: expect.stringContaining("[Truncated"), errors: [{ error: "SMTP timeout" }] },
+    latest_steps: [{ name: "render" }],
+    latest_output: [{ kind: "end" }],
+  });
+  expect(await call(client, "search_jobs", { status: "dead" })).toMatch(/^error: .*status/s);
+  await expect(call(client, "retry_job", { job_id })).rejects.toThrow("retry_job");
+});
+
+test("with the flags, an agent operates jobs and queues, and gets a job's result without the tasks extension", async () => {
+  const client = await connect(overStdio("--allow-writes", "--tools", toolsFile));
+  const { job_id } = JSON.parse(await call(client, "enqueue", { queue: "orders", payload: { id: 7 } }));
+  expect(await call(client, "signal_job", { job_id, name: "paid" })).toBe(JSON.stringify({ job_id }));
+  await call(client, "cancel_job", { job_id });
+  expect(await call(client, "signal_job", { job_id, name: "paid" })).toMatch(/^error: /);
+  await call(client, "retry_job", { job_id });
+  await call(client, "pause_queue", { name: "orders" });
+  expect(await call(client, "explain_job", { job_id })).toContain("queue_paused");
+  await call(client, "resume_queue", { name: "orders" });
+  expect(await rest.take("orders")).toMatchObject({ job_id, payload: { id: 7 } });
+
+  expect(await call(client, "research", {})).toMatch(/^error: .*topic/s);
+  const result = call(client, "research", { topic: "crows" });
+  await rest.post(`ack/${(await rest.take("research")).job_id}`, { result: "x".repeat(40_000) });
+  expect(await result).toMatch(/^x{32768}\n\[Truncated/);
+});
+
+test("a client that cannot wait any longer gets the job's ID", async () => {
+  const result = await waitForResult(new InMemoryTaskStore(), "job_1", AbortSignal.abort());
+  expect(result.content).toMatchObject([{ text: expect.stringMatching(/job_1 has not finished.*get_job/) }]);
+});
+
+test("tasks ask only callers who may approve, and belong to the key that created them", async () => {
+  const port = await listen(server, "0");
+  const [operator, app] = [await connectWithTasks(port, "operator"), await connectWithTasks(port, "app")];
+  const [id, appsId] = [await startTaskWithQuestion(operator), await startTaskWithQuestion(app)];
+  for (const foreign of [appsId, await rest.add("other"), "job_0", "../queues"])
+    await expect(operator.cancel(foreign)).rejects.toMatchObject({ code: -32602 });
+  expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringContaining("review") });
+  await app.cancel(appsId);
+  expect((await app.get(appsId)).status).toBe("cancelled");
+
+  const task = await operator.get(id);
+  const [[key, request]] = Object.entries(task.status === "input_required" ? task.inputRequests : {});
+  expect(request.params).toMatchObject({ message: "Buy the paper?" });
+  await expect(operator.update(id, { [key]: { action: "accept", content: {} } })).rejects.toMatchObject({
+    code: -32602,
+  });
+  await operator.update(id, { [key]: { action: "accept", content: { approve: true, note: "Go on" } } });
+  expect((await rest.get(`jobs/${id}/steps`)).json.steps).toMatchObject([
+    { approved: true, actor: "operator", note: "Go on" },
+  ]);
+  await rest.take("research");
+  await rest.post(`fail/${id}`, { error: "The paper is gone", final: true });
+  expect(await operator.get(id)).toMatchObject({ status: "completed", result: { isError: true } });
+});
+
+test("HTTP rejects web pages and missing keys, and never exposes a server that has no keys", async () => {
+  async function statusOf(port: number, headers: Record<string, string> = {}): Promise<number> {
+    const http = new Rest(port).with({ Accept: "application/json, text/event-stream", ...headers });
+    return (await http.post("/mcp", { jsonrpc: "2.0", id: 1, method: "tools/list" }).finally(() => http.close()))
+      .status;
+  }
+  const open = await serve(withoutSearch);
+  const [keyed, local, remote] = await Promise.all([listen(server, "0"), listen(open, "0"), listen(open, "0.0.0.0:0")]);
+  expect(await statusOf(keyed)).toBe(401);
+  expect(await statusOf(local)).toBe(200);
+  expect(await statusOf(local, { Origin: "https://evil.example" })).toBe(403);
+  expect(await statusOf(local, { Host: "evil.example" })).toBe(403);
+  expect(await statusOf(local, { "X-Forwarded-For": "203.0.113.7" })).toBe(401);
+  expect(await statusOf(remote, { Authorization: "Bearer anything" })).toBe(401);
+});
+
+test.each([
+  [{ ...research, queue: undefined }, "[0].queue"],
+  [{ ...research, name: "get_job" }, "already a tool called get_job"],
+])("a mistake in the list of tools is named", async (tool, message) => {
+  const outcome = await runCli(["mcp", "--tools", "tools.json"], { files: { "tools.json": JSON.stringify([tool]) } });
+  expect(outcome).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+});

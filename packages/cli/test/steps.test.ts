@@ -1,0 +1,76 @@
+// Steps, signals and output on the command line, against a real server.
+import { beforeAll, expect, test } from "vitest";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { withoutSearch } from "../../../server/test/small-files.js";
+import { exitCodes } from "../src/core/failure.js";
+import { runCli, shellWords } from "./support/run-cli.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve(withoutSearch);
+});
+
+const corvo = (line: string) => runCli(shellWords(line), { env: { CORVO_SERVER: server.url } });
+
+async function runningJob(queue: string) {
+  await server.rest.add(queue, { unique_key: "1042" });
+  const { job_id, fence } = await server.rest.take(queue);
+  return { job_id, fence };
+}
+
+test("an operator sees what a job waits for, signals it, answers it, and retries it from a step", async () => {
+  const lease = await runningJob("orders");
+  const id = lease.job_id;
+  const steps = [
+    { name: "payment", wait: { signals: ["paid"] } },
+    { name: "quote", run: { result: 40, duration_ms: 250 } },
+    { name: "review", wait: { question: "Ship it?" } },
+  ];
+  await server.rest.post("steps", { updates: [{ ...lease, steps }] });
+  expect((await corvo(`steps ${id}`)).out).toMatch(
+    /waiting for signal paid until .*\nquote +run +completed +250ms +40\n.*asking "Ship it\?" until/,
+  );
+
+  expect((await corvo("signal --queue orders 1042 paid 12345678901234567890")).out).toContain(
+    "received by step payment",
+  );
+  expect((await corvo(`signal ${id} late`)).out).toContain("kept until a step waits for it");
+  await corvo(`reject ${id} --step review --note "Not yet"`);
+  expect(await corvo(`steps ${id}`)).toMatchObject({
+    out: expect.stringMatching(/rejected.*: Not yet/),
+    err: "Unread signals: late\n",
+  });
+  expect((await corvo(`steps ${id} -o json`)).out).toContain("12345678901234567890");
+
+  await corvo(`ack ${id}`);
+  expect((await corvo(`signal ${id} late`)).code).toBe(exitCodes.wrongState);
+  await corvo(`retry ${id} --from-step review`);
+  expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
+});
+
+test("logs joins streamed text, removes control characters, and follows a job until it finishes", async () => {
+  const lease = await runningJob("articles");
+  const following = corvo(`logs -f ${lease.job_id}`);
+  const entries = [
+    { kind: "log", level: "warn", text: "slow\u001b[2J", data: { ms: 900 } },
+    { kind: "text", step: "draft", text: "On", reset: true },
+    { kind: "text", step: "draft", text: "On ", reset: true },
+    { kind: "text", step: "draft", text: "crows" },
+  ];
+  await server.rest.post("output", { chunks: [{ ...lease, entries }] });
+  const linesOf = ({ out }: { out: string }) =>
+    out
+      .replace(/^\S+ +/gm, "")
+      .trim()
+      .split("\n");
+  const draft = ["text      [draft] On", "text      [draft] (started again) On crows"];
+  expect(linesOf(await corvo(`logs ${lease.job_id} --step draft`))).toEqual(draft);
+
+  await corvo(`ack ${lease.job_id}`);
+  expect(linesOf(await following)).toEqual([
+    'warn      slow [2J {"ms":900}',
+    ...draft,
+    "end       The job is completed.",
+  ]);
+  expect(await corvo(`logs -f ${lease.job_id} --after 5`)).toMatchObject({ code: 0, out: "" });
+});
