@@ -43,8 +43,8 @@ async function isListening(port: number): Promise<boolean> {
   return true;
 }
 
-async function startServer(page: string): Promise<string> {
-  const server = await serveInRealTime({ "read-view": String(page.includes("agent")) });
+async function startServer(): Promise<string> {
+  const server = await serveInRealTime({ "read-view": "false" });
   onTestFinished(server.stop);
   return server.url;
 }
@@ -62,7 +62,7 @@ async function openTerminal(page: string, folder: string, serverUrls?: string) {
     PATH: [bin, `${root}node_modules/.bin`, process.env.PATH].join(":"),
     XDG_CONFIG_HOME: bin,
     XDG_STATE_HOME: bin,
-    CORVO_SERVER: serverUrls ?? (await startServer(page)),
+    CORVO_SERVER: serverUrls ?? (await startServer()),
     PORT: String(port),
     NO_COLOR: "1",
     NEXT_TELEMETRY_DISABLED: "1",
@@ -146,8 +146,8 @@ test("the Go service works as its guide says", async () => {
   await terminal.expectOtherJobsHidden("/labels");
 });
 
-test("the support agent works as its README says", async () => {
-  const terminal = await openTerminal("examples/agent/README.md", example("agent"));
+test.each(["agent", "orders"])("the example %s works as its README says", async (name) => {
+  const terminal = await openTerminal(`examples/${name}/README.md`, example(name));
   await terminal.followPage();
 });
 

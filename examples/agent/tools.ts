@@ -5,7 +5,7 @@ export async function lookUpOrder(order: string): Promise<string> {
   return `Order ${order} is a teapot for $40.00.`;
 }
 
-/** An iteration can run twice after a crash. Send the key to your payment provider, so that it refunds only once. */
+/** A step can run twice after a crash. Send the key to your payment provider, so that it refunds only once. */
 export async function refund(order: string, cents: number, _idempotencyKey: string): Promise<string> {
   return `Refunded ${dollars(cents)} for order ${order}.`;
 }

@@ -1,40 +1,39 @@
-// Runs the agent. Each call of the handler is one iteration, and Corvo stores the conversation between iterations.
-import { agent, connect, Worker } from "@corvo/sdk";
+// The agent's loop. Each call of the model or of a tool is a step. After a crash or a wait, the loop runs again and
+// rebuilds the conversation from the recorded results, without paying for them twice.
+import { connect, Worker } from "@corvo/sdk";
 import { answerTicket } from "./jobs.ts";
-import { callModel, type Message } from "./model.ts";
+import { callModel, type Message, maxCallCostUsd } from "./model.ts";
 import { dollars, lookUpOrder, refund } from "./tools.ts";
 
-interface Checkpoint {
-  messages: Message[];
-  /** The refund that a reviewer was asked to approve. */
-  proposal?: { order: string; cents: number };
-}
+// A short lease lets another worker take over quickly if this one crashes.
+const worker = new Worker(connect(), { leaseSeconds: 10 });
 
-const worker = new Worker(connect()).handle(answerTicket, async (ticket, { job }) => {
-  const saved = job.checkpoint as Checkpoint | undefined;
-  const messages: Message[] = saved?.messages ?? [{ role: "customer", text: ticket.text }];
+worker.handle(answerTicket, async (ticket, job) => {
+  const messages: Message[] = [{ role: "customer", text: ticket.text }];
+  for (let turn = 1; ; turn++) {
+    const { text, tool } = await job.step(
+      `model-${turn}`,
+      async (step) => {
+        const { usage, ...reply } = await callModel(messages, (token) => step.write(token));
+        step.usage(usage);
+        return reply;
+      },
+      { reserveUsd: maxCallCostUsd },
+    );
+    if (!tool) return text;
+    messages.push({ role: "assistant", text });
 
-  if (job.revisionNote) {
-    messages.push({ role: "reviewer", text: job.revisionNote });
-  } else if (saved?.proposal) {
-    // The reviewer has approved. Pay exactly what they saw, without asking the model again.
-    const { order, cents } = saved.proposal;
-    messages.push({ role: "tool", text: await refund(order, cents, `${job.id}-${messages.length}`) });
-    return agent.continue({ checkpoint: { messages } });
-  }
-
-  const { action, usage } = await callModel(messages);
-  switch (action.tool) {
-    case "lookUpOrder":
-      messages.push({ role: "tool", text: await lookUpOrder(action.order) });
-      return agent.continue({ checkpoint: { messages }, usage });
-    case "refund":
-      return agent.hold(`Refund ${dollars(action.cents)} for order ${action.order}?`, {
-        checkpoint: { messages, proposal: action },
-        usage,
-      });
-    case "reply":
-      return agent.done(action.text, { usage });
+    if (tool.name === "lookUpOrder") {
+      messages.push({ role: "tool", text: await job.step(`look-up-${turn}`, () => lookUpOrder(tool.order)) });
+      continue;
+    }
+    const review = await job.approval(`review-${turn}`, `Refund ${dollars(tool.cents)} for order ${tool.order}?`);
+    if (review.approved) {
+      const receipt = await job.step(`refund-${turn}`, (step) => refund(tool.order, tool.cents, step.key));
+      messages.push({ role: "tool", text: receipt });
+    } else {
+      messages.push({ role: "reviewer", text: review.note || "The refund was not approved." });
+    }
   }
 });
 await worker.run();
