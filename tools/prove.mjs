@@ -28,6 +28,10 @@ const parts = {
     about: "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore",
     files: /^conformance\/test\/.*\/backlog\./,
   },
+  steps: {
+    about: "10,000 workflows, and the order and agent examples, while their workers and leaders are killed",
+    files: /^conformance\/(test\/cluster\/steps|docs\/workflow-examples)\./,
+  },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",
     files: /^conformance\/test\/kill\//,

@@ -1,0 +1,28 @@
+// The worker of steps.proof.test.ts. It appends a line to a file whenever a step's function starts, and whenever a
+// step has been recorded. The writes are synchronous, so they survive a kill.
+import { openSync, writeSync } from "node:fs";
+import { connect, defineJob, Worker } from "@corvo/sdk";
+
+const journal = openSync(process.env.JOURNAL, "a");
+const double = defineJob("double", { maxAttempts: 100, backoff: "none" });
+const worker = new Worker(connect(), { concurrency: 100, leaseSeconds: 5, onEvent() {} });
+
+worker.handle(double, (value) => 2 * value);
+worker.handle("runs", async (n, job) => {
+  async function increment(name, value) {
+    const result = await job.step(name, () => {
+      writeSync(journal, `started ${n}/${name} ${job.job.fence}\n`);
+      return { value: value + 1, fence: job.job.fence };
+    });
+    writeSync(journal, `recorded ${n}/${name} ${result.fence}\n`);
+    return result.value;
+  }
+  const a = await increment("a", n);
+  await job.sleep("short-sleep", n % 200);
+  const first = await job.waitFor("first", { signal: "message" });
+  const [b, child] = await Promise.all([increment("b", a), job.call("child", double, a), job.sleep("sleep", 50)]);
+  const second = await job.waitFor("second", { signal: "message" });
+  const [x, y] = await job.callAll("children", double, [b, child]);
+  return [first, second, await increment("c", x + y)];
+});
+await worker.run();

@@ -1,0 +1,78 @@
+// Runs 10,000 workflows of ten steps, with sleeps, signals and children, while workers and leaders are killed.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "@corvo/sdk";
+import { expect, onTestFinished, test } from "vitest";
+import { leaderOf, settled, threeVoters, until } from "./nodes.js";
+import { startScript } from "./scripts.js";
+
+const runs = 10_000;
+const kills = 12;
+
+/** Calls `act` for every run, 200 at a time. */
+async function forEachRun(act: (n: number) => Promise<void>): Promise<void> {
+  let next = 0;
+  const lane = async () => {
+    while (next < runs) await act(next++);
+  };
+  await Promise.all(Array.from({ length: 200 }, lane));
+}
+
+/** Returns the steps that ran under a later lease than the one that recorded them, or that had two different results. */
+function findRepeatedSteps(journal: string[][]): string[] {
+  const recordedBy = new Map(
+    journal.filter(([event]) => event === "recorded").map(([, step, fence]) => [step, Number(fence)]),
+  );
+  expect(recordedBy.size).toBe(3 * runs);
+  return journal
+    .filter(([event, step, fence]) =>
+      event === "started" ? Number(fence) > recordedBy.get(step)! : Number(fence) !== recordedBy.get(step),
+    )
+    .map(([, step]) => step);
+}
+
+test("every result is right, no recorded step runs again, and no signal or wake-up is lost", async () => {
+  const nodes = await threeVoters();
+  const env = { CORVO_SERVER: nodes.map(({ url }) => url).join(), JOURNAL: join(nodes[0].folder, "journal") };
+  const corvo = connect({ url: env.CORVO_SERVER });
+  onTestFinished(() => corvo.close());
+  const workers = [1, 2].map(() => startScript(join(import.meta.dirname, "steps-worker.mjs"), env));
+  const completed = async (queue: string) => (await corvo.queues()).find(({ name }) => name === queue)?.completed ?? 0;
+
+  const ids: string[] = [];
+  const producing = forEachRun(async (n) => {
+    ids[n] = (await corvo.enqueue("runs", n, { maxAttempts: 100, backoff: "none" })).id;
+    for (const message of [`first ${n}`, `second ${n}`]) {
+      await sleep((n * 37) % 1000); // Some signals arrive before their step waits, and others after.
+      await corvo.signal(ids[n], "message", message);
+    }
+  });
+  const killing = (async () => {
+    for (let kill = 1; kill <= kills; kill++) {
+      await until(async () => (await completed("double")) >= (2 * runs * kill) / kills);
+      expect(await completed("runs"), "runs that were completed before a kill").toBeLessThan(runs);
+      const leader = await leaderOf(nodes);
+      await Promise.all([workers[kill % 2].killAndRestart(), leader.kill()]);
+      await leader.start();
+    }
+  })();
+  await Promise.all([producing, killing]);
+  await until(async () => (await completed("runs")) === runs);
+
+  await forEachRun(async (n) => {
+    expect(await corvo.job(ids[n])).toMatchObject({ result: [`first ${n}`, `second ${n}`, 6 * n + 9], stepCount: 10 });
+    expect((await corvo.steps(ids[n])).unreadSignals).toEqual([]);
+  });
+  expect(await corvo.queue("double")).toMatchObject({ completed: 3 * runs, pending: 0, active: 0, cancelled: 0 });
+  const journal = readFileSync(env.JOURNAL, "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => line.split(" "));
+  expect(findRepeatedSteps(journal)).toEqual([]);
+  await settled(nodes);
+  const interrupted = journal.filter(([event]) => event === "started").length - 3 * runs;
+  console.log(
+    `${runs} runs survived ${kills} kills, which interrupted ${interrupted} steps before they were recorded.`,
+  );
+}, 1_200_000);
