@@ -18,6 +18,7 @@ const programs = {
   "bullmq-typescript": () => nodeClient("bullmq", "bullmq@6.9.0", "ioredis@6.1.0"),
   "nats-typescript": () => nodeClient("nats", "@nats-io/jetstream@3.4.0", "@nats-io/transport-node@3.5.0"),
   "graphile-typescript": () => nodeClient("graphile", "graphile-worker@0.18.0"),
+  "dbos-typescript": () => nodeClient("dbos", "@dbos-inc/dbos-sdk@5.3.0"),
 
   "corvo-go": () => goClient("corvo", join(root, "sdks/go")),
   "asynq-go": () => goPeer("asynq", "github.com/hibiken/asynq@v0.26.0"),

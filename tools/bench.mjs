@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ensureBuilt, main, root, whole } from "./lib.mjs";
 
-const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, NATS JetStream and graphile-worker. The products take turns running each workload,
+const help = `Compares this checkout with BullMQ, Asynq, Dramatiq, NATS JetStream, graphile-worker and DBOS. The products take turns running each workload,
 and each row shows Corvo's ratio to the best of the others. docs/operations/performance.md explains the method.
 
 Usage: npm run bench -- [flags]

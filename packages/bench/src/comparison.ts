@@ -17,6 +17,7 @@ const products = {
   dramatiq: { name: "Dramatiq", server: "redis" },
   nats: { name: "NATS", server: "nats" },
   graphile: { name: "graphile-worker", server: "postgres" },
+  dbos: { name: "DBOS", server: "postgres" },
 } as const;
 type Product = keyof typeof products;
 
@@ -26,7 +27,7 @@ type Language = keyof typeof peers;
 /** The load of a row. `must` and `aim` are its targets, as ratios to the best peer. */
 export interface Shape {
   name: string;
-  load: "enqueue" | "work" | "latency";
+  load: "enqueue" | "work" | "latency" | "steps";
   language: Language;
   /** The number of concurrent callers, or of a worker's slots. */
   concurrency: number;
@@ -66,23 +67,27 @@ export const shapes: readonly Shape[] = [
   shape("worker with 10 KB", "work", "TypeScript", 10, { payloadBytes: 10_000, must: 1, aim: 1.5 }),
   shape("enqueue with 100 KB", "enqueue", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
   shape("worker with 100 KB", "work", "TypeScript", 10, { payloadBytes: 100_000, must: 0.7, aim: 1 }),
+  shape("workflows of ten steps", "steps", "TypeScript", 1000, { must: 3 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 1, { nodes: 3 }),
   shape("enqueue on three nodes", "enqueue", "TypeScript", 100, { nodes: 3, must: 1.5, aim: 3 }),
 ];
 
+const units = { enqueue: "jobs/s", work: "jobs/s", latency: "ms", steps: "steps/s" } as const;
+
 /** One product's part of a row. */
 export interface ProductResult {
   name: string;
-  unit: "jobs/s" | "ms";
+  unit: (typeof units)[Shape["load"]];
   /** One value for each round. */
   runs: number[];
   error?: string;
 }
 
-const productsOf = ({ language, nodes }: Shape): Product[] => [
-  "corvo",
-  ...(nodes > 1 ? (["nats"] as const) : peers[language]),
-];
+function productsOf({ language, load, nodes }: Shape): Product[] {
+  if (load === "steps") return ["corvo", "dbos"];
+  return nodes > 1 ? ["corvo", "nats"] : ["corvo", ...peers[language]];
+}
+
 const clientName = (product: Product, { language }: Shape): string => `${product}-${language.toLowerCase()}`;
 
 /** Runs Corvo and its peers side by side. The caller must stop the comparison, which stops its servers and clients. */
@@ -115,7 +120,7 @@ export class Comparison {
 
   /** If a product fails, the others are still measured, but the row has an error and no ratio. */
   async measure(shape: Shape): Promise<Row> {
-    const unit = shape.load === "latency" ? "ms" : "jobs/s";
+    const unit = units[shape.load];
     const entries = productsOf(shape).map((product) => {
       const result: ProductResult = { name: products[product].name, unit, runs: [] };
       return { product, result, backlog: 0 };
@@ -196,7 +201,9 @@ export class Comparison {
       await expectStored(backlog);
     }
     const wasQuiet = isMeasured && (await quiet(10 * this.turnMs));
-    const jobs = { enqueue: 1e9, work: backlog, latency: Math.ceil((perSecond * ms) / 1000) }[load];
+    const jobs = { enqueue: 1e9, work: backlog, latency: Math.ceil((perSecond * ms) / 1000), steps: 10 * concurrency }[
+      load
+    ];
     const response = await client.ask({ do: load, concurrency, batch, jobs, ms, perSecond });
     if (load === "enqueue") await expectStored(response.jobs);
     else expectJobs("handled", response.jobs, jobs);

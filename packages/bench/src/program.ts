@@ -35,6 +35,8 @@ export type Command =
    * support it.
    */
   | { do: "latency"; concurrency: number; jobs: number; perSecond: number }
+  /** Runs `concurrency` workflows at once, which have `jobs` steps together, until all of them have finished. */
+  | { do: "steps"; concurrency: number; jobs: number }
   /** Asks the server how many jobs are unfinished. */
   | { do: "count" }
   | { do: "close" };

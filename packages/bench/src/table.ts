@@ -15,6 +15,7 @@ import { scheduleGroup } from "./rows-of-schedules.js";
 import { sdkRows } from "./rows-of-sdks.js";
 import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
+import { stepRows } from "./rows-of-steps.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
 
@@ -95,7 +96,7 @@ export async function* runCorvoOnly(options: TableOptions, installer: Installer)
 
 /** Returns the rows that start a new server for each run. */
 export function aloneRows(bed: TestBed, installer: Installer): RowPlan<string>[] {
-  return [...sizeRows(bed), ...sdkRows(bed, installer)];
+  return [...sizeRows(bed), ...stepRows(bed), ...sdkRows(bed, installer)];
 }
 
 /** The other rows of the table. */

@@ -1,5 +1,5 @@
 import { connect, Worker } from "@corvo/sdk";
-import { serve } from "./loads.mjs";
+import { finished, serve } from "./loads.mjs";
 
 // With every product, the producer and the worker have separate connections, as they would in separate processes.
 const options = { url: process.env.BENCH_SERVER };
@@ -15,6 +15,12 @@ await serve((name) => ({
       worker.stop();
       return running;
     };
+  },
+  async runWorkflows(count, body) {
+    const stop = this.work(count, (_, job) => body((step, run) => job.step(step, run)));
+    await Promise.all(Array.from({ length: count }, () => this.add({})));
+    await finished();
+    await stop();
   },
   async unfinished() {
     const { pending, active, retrying, dead } = await producer.queue(name);

@@ -10,6 +10,7 @@ let payload;
  * Executes commands until stdin ends. `openQueue(name)` returns an object with these methods:
  * `add(payload)` and `addMany(payloads)` resolve when the server has acknowledged the jobs, `work(slots, handler)` starts
  * a worker and returns a function that stops it, `unfinished()` asks the server for a count, and `close()` cleans up.
+ * A product with durable steps has `runWorkflows(count, body)`, which resolves when all of their results are stored.
  */
 export async function serve(openQueue) {
   const commands = {
@@ -20,6 +21,7 @@ export async function serve(openQueue) {
     enqueue,
     work,
     latency,
+    steps,
     count: async () => ({ jobs: await queue.unfinished() }),
     close: async () => void (await queue.close()),
   };
@@ -85,6 +87,19 @@ async function latency({ concurrency, jobs, perSecond }) {
   return { jobs: latencies.length, ms: latencies.sort((a, b) => a - b)[Math.floor(jobs / 2)] };
 }
 
-async function finished() {
+/** The time includes starting and finishing the workflows. Each step returns the payload. */
+async function steps({ concurrency, jobs: total }) {
+  const startMs = performance.now();
+  let recorded = 0;
+  await queue.runWorkflows(concurrency, async (step) => {
+    for (let i = 0; i < total / concurrency; i++) {
+      await step(`step-${i}`, async () => payload);
+      recorded++;
+    }
+  });
+  return { jobs: recorded, ms: performance.now() - startMs };
+}
+
+export async function finished() {
   while ((await queue.unfinished()) > 0) await sleep(1);
 }
