@@ -38,7 +38,7 @@ async function callProvider(action: string, order: Order, idempotencyKey: string
     body: JSON.stringify(order),
   });
   const message = await response.text();
-  if (response.status === 422) throw outcome.discard(message); // A retry would not help.
+  if (response.status === 422) throw outcome.discard({ cause: new Error(message) }); // A retry would not help.
   if (!response.ok) throw new Error(`${action} failed with status ${response.status}`);
 }
 

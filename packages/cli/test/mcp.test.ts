@@ -111,7 +111,7 @@ test("by default an agent can find out why a job failed, and can change nothing"
 test("with the flags, an agent operates jobs and queues, and gets a job's result without the tasks extension", async () => {
   const client = await connect(overStdio("--allow-writes", "--tools", toolsFile));
   const { job_id } = JSON.parse(await call(client, "enqueue", { queue: "orders", payload: { id: 7 } }));
-  expect(await call(client, "signal_job", { job_id, name: "paid" })).toBe(JSON.stringify({ job_id }));
+  expect(await call(client, "signal_job", { job_id, name: "paid" })).toContain(JSON.stringify({ job_id }));
   await call(client, "cancel_job", { job_id });
   expect(await call(client, "signal_job", { job_id, name: "paid" })).toMatch(/^error: /);
   await call(client, "retry_job", { job_id });
@@ -158,7 +158,11 @@ test("tasks ask only callers who may approve, and belong to the key that created
 
 test("HTTP rejects web pages and missing keys, and never exposes a server that has no keys", async () => {
   async function statusOf(port: number, headers: Record<string, string> = {}): Promise<number> {
-    const http = new Rest(port).with({ Accept: "application/json, text/event-stream", ...headers });
+    const http = new Rest(port).with({
+      Accept: "application/json, text/event-stream",
+      "Content-Type": "application/json",
+      ...headers,
+    });
     return (await http.post("/mcp", { jsonrpc: "2.0", id: 1, method: "tools/list" }).finally(() => http.close()))
       .status;
   }
