@@ -190,7 +190,7 @@ class Import {
       const { field, bytes } = job.value;
       const outcome = plan.outcome(job);
       if (outcome === "skipped") counts.skippedJobs++;
-      if (outcome === "expired") warnings.add("expired", field);
+      else if (outcome !== "imported") warnings.add(outcome, field);
       if (outcome !== "imported") continue;
       const isFull = batch.jobs.length === batchJobsMax || batch.bytes + bytes > batchBytesMax;
       if (isFull || batch.parts >= batchPartsMax || level !== batch.level) await flush(level);

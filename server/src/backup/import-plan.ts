@@ -14,7 +14,7 @@ const jobFields = new Set([
   ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "idempotency_key"],
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),
-  ...["scheduled_at", "expire_at", "started_at"],
+  ...["scheduled_at", "expire_at", "started_at", "step_count"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
@@ -154,8 +154,10 @@ export class ImportPlan {
     return plan;
   }
 
-  outcome(job: FileJob): "imported" | "skipped" | "expired" {
+  outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" {
     if (this.states.length > 0 && !this.states.includes(job.state)) return "skipped";
+    // A file has no step records, so the new job would repeat steps that have already taken effect.
+    if (job.fields.int32("step_count")) return "steps";
     return job.expiresMs <= this.nowMs ? "expired" : "imported";
   }
 

@@ -184,6 +184,8 @@ function retriesOf(fields: JsonFields): JobRequest {
 
 const texts = {
   expired: "skipped because the job has expired",
+  steps:
+    "skipped because the job has recorded steps, which would run again. Restore a full backup to keep the steps, or remove step_count from the job to run it from the start",
   duplicate: "skipped because another job has the same unique key",
   held: "was held for approval, but was imported as pending and will run without approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
