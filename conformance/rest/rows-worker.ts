@@ -97,9 +97,8 @@ export const workerRows: readonly Row[] = [
         given: aFetchedJob,
         at: "/ack/{id}",
         body: { agent_status: "continue" },
-        status: 400,
-        code: "ACK_ERROR",
-        error: "job {id} is not an agent job",
+        status: 200,
+        answers: { status: "ok" },
       },
       {
         what: "a chain ends early",

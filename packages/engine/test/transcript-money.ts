@@ -81,7 +81,7 @@ export function moneyLine(
 function budgets({ engine, nowMs }: Bench): string {
   const held = engine.heldForBudgets > 0 ? ` | holding ${engine.heldForBudgets}` : "";
   const one = (b: BudgetRecord) =>
-    `${b.scope} ${b.target} ${b.dailyUsd === undefined ? "" : `spent=${b.spentUsd}/${b.dailyUsd}${b.exceeded ? "!" : ""} `}${b.perJobUsd === undefined ? "" : `per_job=${b.perJobUsd} `}${b.onExceed}`;
+    `${b.scope} ${b.target} ${b.dailyUsd === undefined ? "" : `spent=${b.spentUsd}/${b.dailyUsd}${b.exceeded ? "!" : ""} `}${b.reservedUsd === 0 ? "" : `reserved=${b.reservedUsd} `}${b.perJobUsd === undefined ? "" : `per_job=${b.perJobUsd} `}${b.onExceed}`;
   return (engine.budgets(nowMs).map(one).join(" | ") || "none") + held;
 }
 

@@ -3,8 +3,8 @@
 // `write A WORD... until=a,b count=2` writes steps for a job with its current fence, and suspends it if there is `until`. It
 // shows the records that have changed since the job's previous `write`. `steps A` lists all records. These are the words:
 //
-//   run:NAME:RESULT   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
-//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE
+//   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
+//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   reserve:NAME:USD   settle:NAME:USD
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
@@ -52,12 +52,15 @@ export function stepLine(
     given(Verb.WRITE_STEPS, (w) => encodeWriteStepsRequest(w, { updates: [update] })),
     (bytes) => {
       const [result] = fromBinary(WriteStepsResponseSchema, bytes).results;
-      const { error, state, attemptsLeft, steps, hasMore } = result;
+      const { error, state, attemptsLeft, steps, hasMore, retryAfterMs } = result;
       if (error !== undefined) return names.text(`${error.reason}: ${error.message} (${error.field})`);
       if (hasMore) results.delete(jobId);
       else results.set(jobId, result);
       return names.text(
-        [`${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}`, ...steps.map(showStep)].join(" | "),
+        [
+          `${state} left=${attemptsLeft}${hasMore ? " has_more" : ""}${retryAfterMs ? ` retry_after=${retryAfterMs}` : ""}`,
+          ...steps.map(showStep),
+        ].join(" | "),
       );
     },
   );
@@ -68,7 +71,9 @@ export function parseWrite(word: string): StepWriteInit {
   const timeoutMs = second === undefined ? undefined : Number(second);
   const job = { queue: first, flow: second === undefined ? undefined : { sequence: { key: second } } };
   const writes: Record<string, StepWriteInit> = {
-    run: { run: { resultJson: first } },
+    run: { run: { resultJson: first, usage: second === undefined ? undefined : { costUsd: Number(second) } } },
+    reserve: { reserveUsd: Number(first) },
+    settle: { settle: { costUsd: Number(first) } },
     failed: { run: { error: "boom" } },
     sleep: { wait: { timeoutMs: Number(first) } },
     wait: { wait: { signals: list(first), timeoutMs } },
@@ -95,5 +100,11 @@ function showStep(step: StepRecord): string {
   const by = trigger && `by ${WaitTrigger[trigger].toLowerCase()}`;
   const answer = trigger === WaitTrigger.ANSWER && (approved ? "yes" : "no");
   const parts = [name, StepState[state].toLowerCase(), childJobId, by, triggerName, answer, note];
-  return [...parts, resultJson, errorReason, error].filter(Boolean).join(" ");
+  const { reservedUsd, usage, costEstimated } = step;
+  const costs = [
+    reservedUsd && `reserved=${reservedUsd}`,
+    usage && `cost=${usage.costUsd}`,
+    costEstimated && "estimated",
+  ];
+  return [...parts, resultJson, errorReason, error, ...costs].filter(Boolean).join(" ");
 }

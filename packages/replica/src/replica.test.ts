@@ -242,7 +242,7 @@ test("a frame with acks of large jobs fetches and enqueues once, and reports its
   const { ask, core, ids, read } = withLargeJobs();
   const enqueues = [{ queue: "q", payloadJson: "{}" }];
   ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues: [...enqueues, ...enqueues] });
-  const acks = [{ jobId: ids[0], agentStatus: "done" }, ...ids.map((jobId) => ({ jobId })), {}];
+  const acks = [{ jobId: ids[0], agentStatus: "never" }, ...ids.map((jobId) => ({ jobId })), {}];
   const frame = { requestId: 7n, retryId: "id", queues: ["q"], fetchCount: 1, acks, enqueues };
   core.proposals = 0;
   const response = read(LifecycleStreamResponseSchema, ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, frame));
@@ -250,7 +250,7 @@ test("a frame with acks of large jobs fetches and enqueues once, and reports its
   expect(response).toMatchObject({
     requestId: 7n,
     acked: 140,
-    error: `ack: job ${ids[0]} is not an agent job`,
+    error: `ack: Invalid value "never" for "agent_status": use "continue", "hold" or "done".`,
     outcomes: [AckOutcome.REFUSED, ...Array(140).fill(AckOutcome.ACKED), AckOutcome.REFUSED],
     jobs: [{}],
     enqueuedJobIds: [expect.any(String)],

@@ -21,6 +21,7 @@ const listBudgets = rpcCommand("listBudgets", {
         paint: (cell, row) => (row.exceeded ? session.colors.yellow(cell) : cell),
       },
       { title: "SPENT_TODAY", value: (row) => (row.spent_usd ?? 0).toFixed(4), right: true, wide: true },
+      { title: "RESERVED", value: (row) => (row.reserved_usd ?? 0).toFixed(4), right: true, wide: true },
       { title: "EXCEEDED", value: (row) => (row.exceeded ? "yes" : "no"), wide: true },
       { title: "RESETS", value: (row) => session.time(row.resets_at), wide: true },
       { title: "NAMESPACE", value: (row) => row.namespace ?? "all", wide: true },

@@ -49,6 +49,7 @@ export function factsIn(d: JobDocumentReader) {
     revisionNote: copy(d.revisionNoteStart, d.revisionNoteEnd),
     revisions: d.revisions,
     budgetHold: d.budgetHold,
+    budgetHoldNanos: d.budgetHoldNanos,
     leaseLost: d.leaseLost,
     releases: d.releases,
     releaseReason: copy(d.releaseReasonStart, d.releaseReasonEnd),

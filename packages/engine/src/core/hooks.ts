@@ -122,6 +122,13 @@ export interface JobHooks {
    */
   needsPayload(s: State, row: number): true | undefined;
   leased(s: State, row: number): void;
+  /**
+   * The job has stopped being active, for whatever reason. If the job is finishing, this runs before `jobEnded`, and the
+   * facts in `change` will replace the stored ones.
+   */
+  leaseEnded(s: State, row: number, change?: DocumentEdit): void;
+  /** An ack has asked for another iteration. Returns true if the feature has removed records of the previous one. */
+  iterationEnded(s: State, row: number): true | undefined;
   /** Adds fields to a fetched job. Add `tagShift` to the tags of `FetchBatchJob` that are below that of `fence`. */
   describeLease(s: State, row: number, out: Writer, tagShift: number): void;
   /** Adds fields to the `HeartbeatJobResponse` of a job whose lease was renewed. */
@@ -292,6 +299,8 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   forbidsPrefetch: "job",
   needsPayload: "job",
   leased: "job",
+  leaseEnded: "job",
+  iterationEnded: "job",
   describeLease: "job",
   describeRenewal: "job",
   countSteps: "job",

@@ -1,6 +1,7 @@
 // State transitions of unfinished jobs. Each job is in exactly one list of its queue. To change its state, call `leave`
 // and then `enter`, which also maintain the timers, the state hash and the wake-ups of waiting fetches.
 
+import type { DocumentEdit } from "./document.js";
 import type { ParkingCounter } from "./feature.js";
 import { isVisible } from "./resolve.js";
 import type { State } from "./state.js";
@@ -16,6 +17,7 @@ import { Hashed } from "./tables/rolling-hash.js";
  */
 export function enter(s: State, row: number, queue: Queue, state: number): void {
   const { jobs } = s;
+  if (state !== JobState.active) announceLeaseEnd(s, row);
   s.touchQueue(queue);
   if (queue.scheduler !== undefined) queue.scheduler.entering(row, state, false);
   const list = listOf(jobs, row, state);
@@ -39,6 +41,7 @@ export function enter(s: State, row: number, queue: Queue, state: number): void 
 /** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */
 export function enterFirst(s: State, row: number, queue: Queue): void {
   const { jobs } = s;
+  announceLeaseEnd(s, row);
   s.touchQueue(queue);
   if (queue.scheduler !== undefined) queue.scheduler.entering(row, JobState.pending, true);
   const list = listOf(jobs, row, JobState.pending);
@@ -61,6 +64,12 @@ export function enterFirst(s: State, row: number, queue: Queue): void {
       head === -1 ? queue.order(list).draw() : queue.order(list).drawBefore(s.queuePositions.of(head)),
     );
   entered(s, row, queue, JobState.pending, list);
+}
+
+/** Tells the features if a job that is about to change its state has a lease. */
+export function announceLeaseEnd(s: State, row: number, change?: DocumentEdit): void {
+  const flags = s.jobs.flags(row);
+  if (flags !== 0 && s.jobs.state(row) === JobState.active) s.hooks.leaseEnded.each(flags, s, row, change);
 }
 
 function entered(s: State, row: number, queue: Queue, state: number, list: number): void {

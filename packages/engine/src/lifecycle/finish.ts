@@ -3,7 +3,7 @@
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobTag, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { DocumentEdit, readFacts, writeDocument } from "../core/document.js";
-import { assign, leave } from "../core/lists.js";
+import { announceLeaseEnd, assign, leave } from "../core/lists.js";
 import { countJobMemory } from "../core/memory.js";
 import { detachRecords } from "../core/owned-records.js";
 import type { State } from "../core/state.js";
@@ -148,6 +148,7 @@ export function announceEnd(s: State, row: number, state: FinishedState | 0, cha
   s.change(); // A dry run must stop before work is deferred.
   const { jobs } = s;
   s.endedNow?.set(jobs.seq(row), { state, createdMs: jobs.createdMs(row), namespace: s.queueOfJob(row).namespace });
+  announceLeaseEnd(s, row, change);
   if (jobs.flags(row) !== 0) s.hooks.jobEnded.each(jobs.flags(row), s, row, state, change);
   s.notifyWatchers(row, state);
 }

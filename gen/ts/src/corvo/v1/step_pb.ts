@@ -263,7 +263,8 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
 
   /**
    * Reserves this many US dollars in every budget that covers the job, before the step's function runs. The reservation
-   * was granted if the step's record is then open and has `reserved_usd`.
+   * was granted if the step's record is then open and has `reserved_usd`. If the lease ends before `run` or `settle`
+   * reports the real cost, the whole amount is charged.
    *
    * @generated from field: double reserve_usd = 6;
    */
@@ -271,7 +272,7 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
 
   /**
    * Replaces the step's reservation with this usage and leaves the step open. Send it when the function has failed and
-   * will be retried.
+   * will be retried. Without a reservation, only the first report for a step counts under each lease.
    *
    * @generated from field: corvo.v1.UsageReport settle = 7;
    */

@@ -1579,9 +1579,10 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   checkpointJson: string;
 
   /**
-   * What should happen next to an agent job. `done`, the default, completes the job. `continue` puts the job back in
+   * What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
    * its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-   * until a person approves it. The value is not case-sensitive, and only agent jobs accept it.
+   * until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
+   * job's recorded steps, and keeps its unread signals.
    *
    * @generated from field: string agent_status = 5;
    */
@@ -1810,9 +1811,10 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   checkpointJson: string;
 
   /**
-   * What should happen next to an agent job. `done`, the default, completes the job. `continue` puts the job back in
+   * What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
    * its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-   * until a person approves it. The value is not case-sensitive, and only agent jobs accept it.
+   * until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
+   * job's recorded steps, and keeps its unread signals.
    *
    * @generated from field: string agent_status = 121;
    */
@@ -2652,7 +2654,7 @@ export type StepRequest = Message<"corvo.v1.StepRequest"> & {
   jobId: string;
 
   /**
-   * What should happen next to an agent job. `done`, the default, completes the job, `continue` queues another
+   * What should happen next to the job. `done`, the default, completes the job, `continue` queues another
    * iteration, and `hold` holds the job until a person approves it. You cannot combine this field with `keep`.
    *
    * @generated from field: string agent_status = 2;

@@ -1,5 +1,7 @@
 // An agent job runs in iterations. Each ack ends one iteration, and either completes the job, returns it to its queue, or
 // holds it for a person to approve. The job keeps a record of its iterations, and can be replayed from any of them.
+//
+// A job that was enqueued without `agent` can continue too. From then on it runs in iterations, without any limits.
 
 import { beginMessage, endMessage, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
@@ -23,12 +25,10 @@ import {
   durationMs,
   formatJobId,
   isRefusal,
-  limits,
   parseJobId,
   quoted,
   type Refusal,
   refuse,
-  rejectAsInvalid,
   toMessage,
   trimAscii,
   Verb,
@@ -42,6 +42,7 @@ import {
   readDocument,
   readFacts,
   storedCheckpoint,
+  updateFacts,
 } from "../../core/document.js";
 import { command, defineFeature, jobFlag, query, rawCommand, respond } from "../../core/feature.js";
 import type { Acknowledged, Acknowledgement, JobRef } from "../../core/hooks.js";
@@ -75,7 +76,7 @@ import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
 import { archivedQueue } from "../../lifecycle/read-jobs.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { noTokens, readUsage } from "../budgets/usage.js";
+import { emptyUsage, readUsage } from "../budgets/usage.js";
 import {
   addPolicy,
   addSharedPolicy,
@@ -97,6 +98,8 @@ const statusNames = ["", "continue", "hold", "done"];
 /** A job keeps at most this many iterations and bytes, but always the newest iteration. */
 const iterationsKeptMax = 1000;
 const iterationBytesMax = 4 * 1024 * 1024;
+/** The API has 32 bits for the number of an iteration. */
+const iterationMax = 2 ** 31 - 1;
 const request = new EnqueueRequestReader();
 const config = new AgentConfigReader();
 const storedIteration = new IterationRecordReader();
@@ -156,7 +159,8 @@ export const agents = defineFeature({
       endMessage(out, at);
     },
     admitAck: ackRefusal,
-    handleAck: (s, row, ack, change) => (s.jobs.hasFlag(row, isAgent) ? endIteration(s, row, ack, change) : undefined),
+    handleAck: (s, row, ack, change) =>
+      s.jobs.hasFlag(row, isAgent) || keepsRunning(ack) ? endIteration(s, row, ack, change) : undefined,
     explainHold(_subject, reason) {
       const name = /^approval policy matched: (.*)$/s.exec(reason)?.[1];
       const until = "is held until someone approves or rejects it";
@@ -178,7 +182,7 @@ export const agents = defineFeature({
 });
 
 function markAgent(s: State, row: number, r: EnqueueRequestReader): void {
-  if (r.hasAgent) s.jobs.setFlag(row, isAgent);
+  if (r.hasAgent || readDocument(s, row).iteration > 0) s.jobs.setFlag(row, isAgent);
 }
 
 function readConfig(s: State, row: number): AgentConfigReader {
@@ -190,14 +194,14 @@ function agentStatus(ack: Acknowledgement): string {
   return asciiWord(textOf(ack.buf, ack.agentStatusStart, ack.agentStatusEnd));
 }
 
+function keepsRunning(ack: Acknowledgement): boolean {
+  return ["continue", "hold"].includes(agentStatus(ack));
+}
+
 function ackRefusal(s: State, row: number, ack: Acknowledgement): Refusal | undefined {
   const status = agentStatus(ack);
   const field = "agent_status";
   if (status === "") return undefined;
-  if (!s.jobs.hasFlag(row, isAgent))
-    return rejectAsInvalid("WRONG_STATE", `job ${textOf(ack.buf, ack.jobIdStart, ack.jobIdEnd)} is not an agent job`, {
-      field,
-    });
   if (!statusNames.includes(status))
     return refuse(
       "INVALID_VALUE",
@@ -226,7 +230,8 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   facts.attemptDeadlineMs = 0;
   facts.attemptsBefore = jobs.attempt(row);
   jobs.touch(row);
-  const continues = ["continue", "hold"].includes(agentStatus(ack));
+  jobs.setFlag(row, isAgent);
+  const continues = keepsRunning(ack);
   const reason = continues ? decideHold(s, row, ack, facts) : undefined;
   // The iteration's record and the job's document share their values.
   if (change.checkpointEnd !== 0)
@@ -257,6 +262,11 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   assign(s, row, 0);
   jobs.setSuspicion(row, Suspicion.none);
   enter(s, row, queue, isHeld ? JobState.held : JobState.pending);
+  if (agentStatus(ack) === "continue" && s.hooks.iterationEnded.first(jobs.flags(row), s, row)) {
+    // A policy's hold repeats the iteration's number. New steps need a new one, because it is part of their keys.
+    response.iteration = Math.min(iteration + 1, iterationMax);
+    updateFacts(s, row, { iteration: response.iteration });
+  }
   s.emitJobEvent(isHeld ? EventType.held : EventType.continued, row);
   s.events.setAttempt(jobs.attempt(row), worker);
   s.events.setReason(response.holdReason);
@@ -277,7 +287,7 @@ function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts
   if (agentStatus(ack) === "hold") return hold("");
   const policy = matchingPolicy(s, row, facts.iteration, facts.agentCostNanos);
   if (policy !== undefined) return hold(`approval policy matched: ${policy}`);
-  facts.iteration = Math.min(facts.iteration + 1, limits.attemptsMax);
+  facts.iteration = Math.min(facts.iteration + 1, iterationMax);
   const { maxIterations, maxCostUsd } = readConfig(s, row);
   if (maxIterations > 0 && facts.iteration > maxIterations) return hold(`max_iterations exceeded (${maxIterations})`);
   const maxNanos = nanosOf(maxCostUsd);
@@ -319,7 +329,7 @@ function iterationBytes(r: IterationRecordReader): number {
 
 function readIteration(s: State, job: JobRef, bytes: Uint8Array) {
   const record = decode(IterationRecordSchema, bytes);
-  const { costNanos, ...usage } = readUsage(record.usage) ?? { ...noTokens, model: "", provider: "" };
+  const { costNanos, ...usage } = readUsage(record.usage) ?? emptyUsage;
   const values = new LazyValues(s, job);
   const info = {
     id: record.id,

@@ -26,11 +26,14 @@ export interface BudgetKey {
   namespace: string;
 }
 
-/** The key is a `BudgetKey` as JSON. Amounts are in billionths of a dollar, and a limit of -1 means none. */
+/**
+ * The key is a `BudgetKey` as JSON. Amounts are in billionths of a dollar, and a limit of -1 means none. `reserved` is the
+ * sum of the reservations whose serial is above `reservedSince`, so that a new budget need not read the tags of all jobs.
+ */
 export const budgetTable = defineTable({
   kind: 4,
   owner: "server",
-  numbers: ["createdMs", "dailyLimit", "perJobLimit", "spent", "spentDay", "alertedDay"],
+  numbers: ["createdMs", "dailyLimit", "perJobLimit", "spent", "spentDay", "alertedDay", "reserved", "reservedSince"],
   integers: ["onExceed"],
   shard: (row, shardOfNamespace) => shardOfNamespace(JSON.parse(row.key).namespace),
 });
@@ -43,7 +46,7 @@ class OwnerBudgets {
 }
 const byOwner = perEngine(() => new Map<string, OwnerBudgets>());
 /** No command that reads tags changes which budgets exist. */
-const tagBudgetsByJob = perCommand(() => new Map<number, BudgetRow[]>());
+const tagBudgetsByJob = perCommand(() => new Map<string, BudgetRow[]>());
 
 export function budgetKey(budget: BudgetRow): BudgetKey {
   return JSON.parse(budget.key);
@@ -67,6 +70,7 @@ export function removeBudget(s: State, budget: BudgetRow): void {
 
 export function indexBudgets(s: State): void {
   byOwner(s).clear();
+  tagBudgetsByJob(s).clear();
   for (const budget of budgetTable.rows(s)) index(s, budgetKey(budget), budget);
 }
 
@@ -126,12 +130,13 @@ export function tagBudgets(s: State, row: number): readonly BudgetRow[] {
     .flatMap((name) => byOwner(s).get(name) ?? [])
     .filter(({ tagKeys }) => tagKeys.size > 0);
   if (owners.length === 0) return [];
-  let found = tagBudgetsByJob(s).get(s.jobs.seq(row));
+  const job = `${s.queueOfJob(row).namespace} ${s.jobs.seq(row)}`; // A move can change the namespace.
+  let found = tagBudgetsByJob(s).get(job);
   if (found === undefined) {
     const tags = readTags(s, row, { size: 1, has: (hash) => owners.some(({ tagKeys }) => tagKeys.has(hash)) });
     const targets = tags.flatMap(([key, value]) => [`tag ${key}:${value}`, `tag ${key}=${value}`]);
     found = owners.flatMap(({ rows }) => targets.flatMap((target) => rows.get(target) ?? []));
-    tagBudgetsByJob(s).set(s.jobs.seq(row), found);
+    tagBudgetsByJob(s).set(job, found);
   }
   s.work.tagWork += found.length * tagWorkOfStep;
   return found;

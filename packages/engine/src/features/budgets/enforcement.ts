@@ -33,13 +33,14 @@ import {
   spentOnDay,
   tagBudgets,
 } from "./budgets.js";
+import { describeLimit, reservedByJob, setReservation, spendingLimits } from "./reservations.js";
 import { addToLedger, readUsage, type Usage } from "./usage.js";
 
 export const heldByBudget = jobFlag(7);
-/** A person has approved the job although a budget held it, so its next lease ignores budgets. */
+/** A person has approved the job although a budget held it, so its next lease and one reservation in it ignore budgets. */
 export const overridesBudget = jobFlag(8);
 /** The values of `JobFacts.budgetHold`. */
-export const BudgetHold = { spent: 1, perJob: 2 } as const;
+export const BudgetHold = { spent: 1, perJob: 2, reservation: 3 } as const;
 
 /** One row for each job that a budget holds. After a split, the rows of other shards have been removed with their jobs. */
 export const holdTable = defineTable({ kind: 30, owner: "server", numbers: ["seq"], shard: () => undefined });
@@ -126,7 +127,9 @@ export function reviewHolds(s: State, { nextHold }: { nextHold: number }): void 
 }
 
 function isStillOverBudget(s: State, row: number): boolean {
-  const { budgetHold, costNanos } = readDocument(s, row);
+  const { budgetHold, budgetHoldNanos, costNanos } = readDocument(s, row);
+  if (budgetHold === BudgetHold.reservation)
+    return spendingLimits(s, row).some(({ spent, max }) => spent + budgetHoldNanos > max);
   if (budgetHold === BudgetHold.perJob)
     return (exceededPerJobBudget(s, row, costNanos)?.onExceed ?? 0) >= OnExceed.hold;
   return holdReason(s, row, queueVerdict(s, s.queueOfJob(row).name)) !== undefined;
@@ -159,7 +162,13 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   charge(s, row, usage, false);
   const before = readDocument(s, row).costNanos;
   updateFacts(s, row, { costNanos: before + usage.costNanos });
-  const budget = checkPerJobLimit(s, row, before, usage);
+  checkPerJobLimit(s, row, before, usage);
+  return enforcePerJobLimit(s, row);
+}
+
+/** Returns true if a running job has cost more than a per-job budget allows. The budget may hold or cancel the job. */
+export function enforcePerJobLimit(s: State, row: number): true | undefined {
+  const budget = exceededPerJobBudget(s, row, readDocument(s, row).costNanos);
   if (budget?.onExceed === OnExceed.hold)
     holdJob(s, row, `per-job budget exceeded for job "${s.jobId(row)}"`, BudgetHold.perJob);
   else if (budget?.onExceed === OnExceed.reject) {
@@ -169,12 +178,47 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   return budget && true;
 }
 
-/** Returns the per-job budget that the job exceeds with this usage, and alerts if it was within that budget before. */
-function checkPerJobLimit(s: State, row: number, beforeNanos: number, usage: Usage): BudgetRow | undefined {
+/** Charges what a step has used, which also counts towards `max_cost_usd`. Pass the `change` of a job that is finishing. */
+export function chargeStep(s: State, row: number, usage: Usage, change?: DocumentEdit): void {
+  const facts = change?.facts ?? readFacts(s, row);
+  charge(s, row, usage, false);
+  checkPerJobLimit(s, row, facts.costNanos, usage);
+  facts.costNanos += usage.costNanos;
+  facts.agentCostNanos += usage.costNanos;
+  if (change?.facts === undefined) updateFacts(s, row, facts);
+}
+
+/** Why a reservation was not granted. With `wait`, only other reservations are in its way. */
+export type Denial = { action: "wait" } | { action: "hold" | "reject"; nanos: number; message: string };
+
+/** Reserves money for a step of a running job, or returns why it does not fit. The caller acts on the denial. */
+export function reserve(s: State, row: number, step: string, nanos: number): Denial | undefined {
+  const limits = spendingLimits(s, row);
+  const exceeded = limits.find(({ spent, max }) => spent + nanos > max);
+  const fits = limits.every(({ spent, reserved, max }) => spent + reserved + nanos <= max);
+  if (fits || s.jobs.hasFlag(row, overridesBudget)) {
+    setReservation(s, row, reservedByJob(s, row) + nanos);
+    if (!fits) s.jobs.clearFlag(row, overridesBudget);
+    return undefined;
+  }
+  if (exceeded === undefined) return { action: "wait" };
+  if (exceeded.kind === "daily") alertOnceADay(s, row, exceeded.budget!);
+  const message = `step "${step}" needs $${usdOf(nanos)}, which would exceed ${describeLimit(s, row, exceeded)}`;
+  return { action: exceeded.onExceed === OnExceed.reject ? "reject" : "hold", nanos, message };
+}
+
+/** Holds a running job until the amount fits or a person approves it. The attempt does not count. */
+export function holdForReservation(s: State, row: number, nanos: number, reason: string): void {
+  updateFacts(s, row, { budgetHoldNanos: nanos });
+  s.jobs.setAttempt(row, s.jobs.attempt(row) - 1);
+  holdJob(s, row, reason, BudgetHold.reservation);
+}
+
+/** Alerts if this usage takes the job beyond a per-job budget. */
+function checkPerJobLimit(s: State, row: number, beforeNanos: number, usage: Usage): void {
   const budget = exceededPerJobBudget(s, row, beforeNanos + usage.costNanos);
   if (budget !== undefined && beforeNanos <= budget.perJobLimit)
     alert(s, row, budget, "per_job", beforeNanos + usage.costNanos);
-  return budget;
 }
 
 /** Adds usage to the ledger and to the job's budgets. A budget alerts once a day when it reaches its daily limit. */
@@ -184,10 +228,14 @@ function charge(s: State, row: number, usage: Usage, isAck: boolean): void {
   for (const budget of usage.costNanos === 0 ? [] : jobBudgets(s, row)) {
     budget.spent = spentOnDay(budget, s.logTimeMs) + usage.costNanos;
     budget.spentDay = today;
-    if (!isSpent(budget, s.logTimeMs) || budget.alertedDay === today) continue;
-    budget.alertedDay = today;
-    alert(s, row, budget, "daily", budget.spent);
+    if (isSpent(budget, s.logTimeMs)) alertOnceADay(s, row, budget);
   }
+}
+
+function alertOnceADay(s: State, row: number, budget: BudgetRow): void {
+  if (budget.alertedDay === dayOf(s.logTimeMs)) return;
+  budget.alertedDay = dayOf(s.logTimeMs);
+  alert(s, row, budget, "daily", spentOnDay(budget, s.logTimeMs));
 }
 
 function alert(s: State, row: number, budget: BudgetRow, limit: "daily" | "per_job", spentNanos: number): void {

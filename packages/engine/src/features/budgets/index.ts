@@ -57,12 +57,19 @@ import {
   reviewTable,
   scheduleReview,
 } from "./enforcement.js";
+import {
+  checkReservations,
+  recountReservations,
+  reservationTable,
+  reservedInQueues,
+  spendingLimits,
+} from "./reservations.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
 
 export const budgets = defineFeature({
-  tables: [budgetTable, holdTable, reviewTable, usageTable],
+  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable],
   jobFlags: [heldByBudget, overridesBudget],
   commands: [
     command(BudgetService.method.setBudget, setBudget),
@@ -143,7 +150,7 @@ export const budgets = defineFeature({
       return fetchOverBudget(s, queues, s.logTimeMs);
     },
     beforeLease: budgetLeaseCheck,
-    leased: (s, row) => s.jobs.clearFlag(row, overridesBudget),
+    leaseEnded: (s, row) => s.jobs.clearFlag(row, overridesBudget),
     admitAck: ackOverBudget,
     recordAck: chargeAck,
     // Finding the budgets now counts their work before anything has changed.
@@ -157,7 +164,7 @@ export const budgets = defineFeature({
     },
     explainHold({ s, row, nowMs }, reason) {
       if (!s.jobs.hasFlag(row, heldByBudget)) return undefined;
-      const untilMs = readDocument(s, row).budgetHold === BudgetHold.spent ? nextMidnightMs(nowMs) : undefined;
+      const untilMs = endsAtMidnight(s, row) ? nextMidnightMs(nowMs) : undefined;
       const reset = untilMs === undefined ? "" : ` Daily budgets reset at ${formatTime(untilMs)}.`;
       return { code: ReasonCode.budgetSpent, message: `The job is held by a budget: ${reason}.${reset}`, untilMs };
     },
@@ -167,16 +174,27 @@ export const budgets = defineFeature({
       for (const review of reviewTable.rows(s)) if (review.dueMs !== 0) review.dueMs = Math.max(1, review.dueMs + ms);
     },
     restored: indexBudgets,
+    check: checkReservations,
     beforeSplit(s, split) {
       for (const budget of [...budgetTable.rows(s)])
         if (budgetKey(budget).namespace === "") split.warn(giveToNamespace(s, budget));
       for (const budget of budgetTable.rows(s)) requireNamespace(s, budgetKey(budget).namespace);
     },
     afterSplit(s) {
+      recountReservations(s);
       if (holdTable.count(s) > 0) scheduleReview(s, 0); // The budget that held a job may no longer apply.
     },
   },
 });
+
+/** Reports whether a new day will release a job that a budget holds. */
+function endsAtMidnight(s: State, row: number): boolean {
+  const { budgetHold, budgetHoldNanos } = readDocument(s, row);
+  if (budgetHold !== BudgetHold.reservation) return budgetHold === BudgetHold.spent;
+  return spendingLimits(s, row).every(
+    ({ kind, spent, max }) => (kind === "daily" ? 0 : spent) + budgetHoldNanos <= max,
+  );
+}
 
 /** Replaces the earlier budget for the same target. Today's cost stays counted, and reaching the new limit alerts again. */
 function setBudget(s: State, request: SetBudgetRequest) {
@@ -195,6 +213,8 @@ function setBudget(s: State, request: SetBudgetRequest) {
   if (refusal !== undefined) return refusal;
   const isCovered = scope === "queue" ? (queue: string) => queue === key.target : queuesOf(key.namespace);
   const spent = old ? spentOnDay(old, s.logTimeMs) : scope === "tag" ? 0 : spentToday(s, isCovered);
+  const reserved = old?.reserved ?? (scope === "tag" ? 0 : reservedInQueues(s, isCovered));
+  const reservedSince = old?.reservedSince ?? (scope === "tag" ? s.entities.lastSerial : 0);
   if (old !== undefined) removeBudget(s, old);
   const limit = (usd: number | undefined): number => (usd === undefined ? -1 : nanosOf(usd));
   const budget = Object.assign(addBudget(s, key), {
@@ -203,6 +223,8 @@ function setBudget(s: State, request: SetBudgetRequest) {
     perJobLimit: limit(perJobUsd),
     spent,
     spentDay: dayOf(s.logTimeMs),
+    reserved,
+    reservedSince,
     onExceed,
     dueMs: dailyUsd === undefined ? 0 : nextMidnightMs(s.logTimeMs),
   });
@@ -267,7 +289,7 @@ function readBudget(s: State, tenant: Tenant, budget: BudgetRow, nowMs: number) 
     onExceed: onExceedNames[budget.onExceed],
     createdMs: budget.createdMs,
     spentUsd: usdOf(spentOnDay(budget, nowMs)),
-    reservedUsd: 0,
+    reservedUsd: usdOf(budget.reserved),
     exceeded: isSpent(budget, nowMs),
     resetsMs: budget.dailyLimit < 0 ? 0 : nextMidnightMs(nowMs),
     namespace,

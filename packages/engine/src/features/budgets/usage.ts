@@ -29,7 +29,7 @@ const merges: Record<number, { afterMs: number; intoMs: number }> = {
   [hourMs]: { afterMs: 35 * dayMs, intoMs: dayMs },
 };
 
-export const noTokens = { inputTokens: 0, outputTokens: 0, cacheCreationTokens: 0, cacheReadTokens: 0, costNanos: 0 };
+const noTokens = { inputTokens: 0, outputTokens: 0, cacheCreationTokens: 0, cacheReadTokens: 0, costNanos: 0 };
 const noUsage = { ...noTokens, count: 0 };
 export type UsageTotals = typeof noUsage;
 const sums = Object.keys(noUsage) as (keyof UsageTotals)[];
@@ -49,6 +49,15 @@ const merged = perEngine(() => ({ count: 0 }));
 const reader = new UsageReportReader();
 
 export type Usage = typeof noTokens & { model: string; provider: string };
+
+export const emptyUsage: Usage = { ...noTokens, model: "", provider: "" };
+
+/** Adds up two reports. The sum has the later report's model and provider, if it names them. */
+export function addUsage(earlier: Usage, later: Usage): Usage {
+  const sum = { ...earlier, model: later.model || earlier.model, provider: later.provider || earlier.provider };
+  for (const name of Object.keys(noTokens) as (keyof typeof noTokens)[]) sum[name] += later[name];
+  return sum;
+}
 
 /** Reads and normalizes a `UsageReport`. Returns undefined if it reports nothing. */
 export function readUsage(bytes: Uint8Array): Usage | undefined {

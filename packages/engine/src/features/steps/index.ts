@@ -10,12 +10,14 @@ import { command, defineFeature, onTimer, rawCommand } from "../../core/feature.
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { cancelOpenSteps, cancelOrphan, reportToParent } from "./calls.js";
+import { forfeitReservations } from "./costs.js";
 import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { readStep } from "./records.js";
-import { retryRefusal, reviveSteps } from "./retry.js";
+import { clearSteps, retryRefusal, reviveSteps } from "./retry.js";
 import {
   findJournal,
   findRun,
@@ -57,6 +59,15 @@ export const steps = defineFeature({
       if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
+    },
+    moving: uncountReservation,
+    moved: (s, row) => countReservation(s, row),
+    leaseEnded: forfeitReservations,
+    iterationEnded(s, row) {
+      const run = findRun(s, row);
+      if (!run?.journal.steps) return undefined;
+      clearSteps(run);
+      return true;
     },
     jobEnded(s, row, state, change) {
       reportToParent(s, row, state, change);

@@ -35,6 +35,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `version` is the journal's version at the step's latest change.
  * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
+ * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
  */
 export const stepTable = defineTable({
   kind: 26,
@@ -42,7 +43,7 @@ export const stepTable = defineTable({
   value: StepRecordSchema,
   valueFields: [StepRecordSchema.field.resultJson],
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
-  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener"],
+  numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence"],
   integers: ["version", "kind", "size"],
   flags: ["isOpen"],
 });

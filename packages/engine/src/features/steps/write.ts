@@ -27,7 +27,17 @@ import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
+import { tagBudgets } from "../budgets/budgets.js";
+import { readUsage, type Usage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
+import {
+  chargeExecution,
+  enforceBudgets,
+  reservationRetryMs,
+  reserveStep,
+  type Spending,
+  settleStep,
+} from "./costs.js";
 import { finishStep, resetAttempts } from "./finish.js";
 import { putChanges } from "./read.js";
 import { addStep, countedSize, findStep, hasRoom, listenerSize, timestampMs, toTimestamp } from "./records.js";
@@ -40,6 +50,9 @@ interface Write {
   kind: StepKind;
   afterVersion: number;
   size: number;
+  reserveUsd: number;
+  /** The usage of an outcome, or of a failed execution that is being settled. */
+  usage?: Usage;
   outcome?: Outcome;
   wait?: Wait;
   call?: Call;
@@ -63,6 +76,7 @@ interface Update {
   cursor: string;
   writes: Write[];
   suspension: Suspension | undefined;
+  spending: Spending;
 }
 
 const requestReader = new WriteStepsRequestReader();
@@ -104,7 +118,7 @@ function admitUpdate(s: State, buf: Uint8Array, start: number, end: number): Upd
       names: new Set(textsOf(buf, until.stepsCount, until.stepsStart, until.stepsEnd)),
       count: until.count || 1,
     };
-    const update = { row, cursor: textOf(buf, r.cursorStart, r.cursorEnd), writes, suspension };
+    const update = { row, cursor: textOf(buf, r.cursorStart, r.cursorEnd), writes, suspension, spending: {} };
     return updateRefusal(s, update) ?? (until && applyReports(s, row, until)) ?? update;
   } catch (cause) {
     return badMessage(cause);
@@ -129,9 +143,15 @@ function textsOf(buf: Uint8Array, count: number, starts: Int32Array, ends: Int32
 const recordOverhead = 80;
 
 function readWrite(s: State, r: StepWriteReader): Write {
-  const { buf, afterVersion } = r;
+  const { buf, afterVersion, reserveUsd } = r;
   const name = textOf(buf, r.nameStart, r.nameEnd);
-  const write: Write = { name, kind: StepKind.RUN, afterVersion, size: recordOverhead + r.nameEnd - r.nameStart };
+  const write: Write = {
+    name,
+    kind: StepKind.RUN,
+    afterVersion,
+    reserveUsd,
+    size: recordOverhead + r.nameEnd - r.nameStart,
+  };
   if (r.hasWait) {
     write.kind = StepKind.WAIT;
     write.wait = readWait(s, waitReader.read(buf, r.waitStart, r.waitEnd));
@@ -145,6 +165,10 @@ function readWrite(s: State, r: StepWriteReader): Write {
     const result = buf.subarray(o.resultJsonStart, o.resultJsonEnd);
     write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
     write.size += countedSize(r.runEnd - r.runStart);
+    if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd));
+  } else if (r.hasSettle) {
+    write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd));
+    write.size += countedSize(r.settleEnd - r.settleStart);
   }
   return write;
 }
@@ -187,8 +211,18 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   return (
     (suspension && suspensionRefusal(suspension, lookUp)) ??
     (size > 0 ? dataRefusal(s, row, "steps") : undefined) ??
+    budgetWorkRefusal(s, row, writes) ??
     callsRefusal(s, row, calls)
   );
+}
+
+/** Each write with a cost visits all budgets of the job's tags, and an update cannot stop halfway. */
+function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
+  const count = writes.filter(({ kind }) => kind === StepKind.RUN).length;
+  if (count <= 100 || count * tagBudgets(s, row).length <= 100_000) return undefined;
+  const message =
+    "The job's tags have too many budgets to record this many steps at once. Send up to 100 steps in each update.";
+  return refuse("TOO_LARGE", message, { field: "steps" });
 }
 
 /** Only the worker can finish such a step, so it is the only kind that a later write can change. */
@@ -203,12 +237,10 @@ function writeRefusal(s: State, write: Write, recorded: StepKind, lookUp: StepLo
     const message = `it was recorded as a ${before} step, but is now a ${now} step. Give the new step another name, or restore the earlier code.`;
     return refuse("STEP_CHANGED", message);
   }
-  if (kind === StepKind.RUN && write.outcome === undefined)
-    return refuse("UNSUPPORTED", "this server does not support reservations.");
   if (wait === undefined) return undefined;
   if (wait.deadlineMs > s.logTimeMs + limits.stepWaitMsMax)
     return refuse("TOO_LARGE", "its deadline is more than 366 days away. Use an earlier deadline.");
-  const unknown = wait.steps.find((name) => lookUp(name) === undefined);
+  const unknown = wait.steps.find((name) => lookUp(name) === undefined || isOpenRun(lookUp(name)));
   if (unknown === undefined) return undefined;
   return refuse(
     "INVALID_VALUE",
@@ -242,26 +274,31 @@ function suspensionRefusal({ names, count }: Suspension, lookUp: StepLookup): Re
   return refuse("INVALID_VALUE", message, { field: "suspend.count" });
 }
 
-function applyUpdate(s: State, { row, writes, suspension }: Update): void {
+function applyUpdate(s: State, { row, writes, suspension, spending }: Update): void {
   if (writes.length === 0 && suspension === undefined) return;
   const run = findOrAddRun(s, row);
-  for (const write of writes) applyWrite(run, write);
-  if (suspension !== undefined) suspendRun(run, suspension);
+  for (const write of writes) applyWrite(run, write, spending);
+  enforceBudgets(run, spending);
+  if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
 }
 
-function applyWrite(run: Run, write: Write): void {
+function applyWrite(run: Run, write: Write, spending: Spending): void {
   const { name, afterVersion, outcome, wait, call } = write;
   const known = findStep(run, name);
   if (known !== undefined && !isOpenRun(known)) return;
   if (wait !== undefined) startWait(run, name, afterVersion, wait);
   else if (call !== undefined) startCall(run, name, afterVersion, call);
-  else if (outcome !== undefined) recordOutcome(run, write, outcome, known);
+  else if (outcome !== undefined) recordOutcome(run, write, known, spending);
+  else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
+  else settleStep(run, write, known, spending);
 }
 
-function recordOutcome(run: Run, write: Write, { result, error, durationMs }: Outcome, open: Step | undefined): void {
+function recordOutcome(run: Run, write: Write, open: Step | undefined, spending: Spending): void {
+  const { result, error, durationMs } = write.outcome!;
   const { s, row } = run;
   const state = error === "" ? StepState.COMPLETED : StepState.FAILED;
   const fields: StepRecordInit = { kind: StepKind.RUN, state, error, resultJson: storeValue(s, row, result) };
+  if (open || write.usage) Object.assign(fields, chargeExecution(run, open, write.usage, spending));
   if (open !== undefined) return finishStep(run, open, fields);
   // Nothing can be waiting for a new step, so it is added in its final state.
   fields.afterVersion = write.afterVersion;
@@ -284,11 +321,14 @@ function putResult(s: State, update: Update | Refusal): void {
   const { jobs, out } = s;
   const at = beginMessage(out, WriteStepsResponseTag.results, 100);
   if (isRefusal(update)) putFrameError(out, StepUpdateResultTag.error, update);
+  // The job's row is free if a budget has just cancelled the job.
+  else if (jobs.state(update.row) === 0) encodeStepUpdateResult(out, { state: "cancelled" });
   else {
     const { row } = update;
     const counted = jobs.attempt(row) - readDocument(s, row).attemptsBefore;
     const attemptsLeft = Math.max(0, jobs.maxRetries(row) - counted);
-    encodeStepUpdateResult(out, { state: jobStateNames[jobs.state(row)], attemptsLeft });
+    const retryAfterMs = update.spending.denial && jobs.state(row) === JobState.active ? reservationRetryMs : 0;
+    encodeStepUpdateResult(out, { state: jobStateNames[jobs.state(row)], attemptsLeft, retryAfterMs });
     putChanges(s, row, update.cursor, update.writes.length);
   }
   endMessage(out, at);

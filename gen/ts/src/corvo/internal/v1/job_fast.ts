@@ -43,6 +43,9 @@ export class JobDocumentReader extends Reader {
   revisionNoteEnd = 0;
   revisions = -0;
   budgetHold = -0;
+  budgetHoldNanos = -0;
+  budgetHoldNanosLo = -0;
+  budgetHoldNanosHi = -0;
   leaseLost = -0;
   releases = -0;
   releaseReasonStart = 0;
@@ -87,6 +90,9 @@ export class JobDocumentReader extends Reader {
     this.revisionNoteEnd = 0;
     this.revisions = 0;
     this.budgetHold = 0;
+    this.budgetHoldNanos = 0;
+    this.budgetHoldNanosLo = 0;
+    this.budgetHoldNanosHi = 0;
     this.leaseLost = 0;
     this.releases = 0;
     this.releaseReasonStart = 0;
@@ -431,8 +437,8 @@ export class JobDocumentReader extends Reader {
         }
         case 31: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -446,8 +452,8 @@ export class JobDocumentReader extends Reader {
         }
         case 32: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -497,8 +503,8 @@ export class JobDocumentReader extends Reader {
         }
         case 40: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8192) !== 0) this.hasUnknown = true;
-          seen |= 8192;
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -510,6 +516,25 @@ export class JobDocumentReader extends Reader {
             this.heldAtMs = this.hi * 4294967296 + this.lo;
             this.heldAtMsLo = this.lo;
             this.heldAtMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 48: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.budgetHoldNanos = this.budgetHoldNanosLo = short >> 2;
+            this.budgetHoldNanosHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.budgetHoldNanos = this.hi * 4294967296 + this.lo;
+            this.budgetHoldNanosLo = this.lo;
+            this.budgetHoldNanosHi = this.hi;
             pos = this.pos;
           }
           break;
@@ -543,6 +568,7 @@ export const JobDocumentTag = {
   revisionNote: 226,
   revisions: 232,
   budgetHold: 240,
+  budgetHoldNanos: 384,
   leaseLost: 248,
   releases: 256,
   releaseReason: 266,
@@ -570,6 +596,7 @@ export interface JobDocumentInit {
   revisionNote?: string | Uint8Array;
   revisions?: number;
   budgetHold?: number;
+  budgetHoldNanos?: number | bigint;
   leaseLost?: number;
   releases?: number;
   releaseReason?: string | Uint8Array;
@@ -609,6 +636,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
   if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
   if (init.heldAtMs !== undefined && init.heldAtMs != 0) putInt64OrBigInt(w, 320, init.heldAtMs);
+  if (init.budgetHoldNanos !== undefined && init.budgetHoldNanos != 0) putInt64OrBigInt(w, 384, init.budgetHoldNanos);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

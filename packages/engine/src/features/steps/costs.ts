@@ -1,0 +1,118 @@
+// What steps cost. A step can reserve money before its function runs, and the usage that it reports then replaces the
+// reservation. The step's record has its own amount, and the budgets have the job's total.
+
+import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { DocumentEdit } from "../../core/document.js";
+import { nanosOf, usdOf } from "../../core/money.js";
+import type { State } from "../../core/state.js";
+import { JobState } from "../../core/tables/job-table.js";
+import { chargeStep, type Denial, enforcePerJobLimit, holdForReservation, reserve } from "../budgets/enforcement.js";
+import { reservedByJob, setReservation } from "../budgets/reservations.js";
+import { addUsage, emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
+import { finishStep } from "./finish.js";
+import { addStep, changeStep, readStep, workOfRow } from "./records.js";
+import { findRun, type Run, type Step, stepsOf } from "./tables.js";
+
+/** How long a job waits before it asks again for money that other steps have reserved. */
+export const reservationRetryMs = 1000;
+
+/** What the writes of one update have asked of the job's budgets. `enforceBudgets` acts on it after the last write. */
+export interface Spending {
+  /** Why a reservation has to wait. A reason to hold the job takes precedence. */
+  denial?: Denial;
+  /** Whether a step has reported usage without having reserved it. */
+  isUnreserved?: boolean;
+}
+
+interface CostWrite {
+  name: string;
+  afterVersion: number;
+  reserveUsd: number;
+  usage?: Usage;
+}
+
+function reservedByStep(step: Step | undefined): number {
+  return step?.isOpen ? nanosOf(readStep(step).reservedUsd) : 0;
+}
+
+/** Opens a step with a reservation, or fails it if a budget rejects that. A step that has to wait is not recorded. */
+export function reserveStep(run: Run, write: CostWrite, open: Step | undefined, spending: Spending): void {
+  if (reservedByStep(open) > 0) return;
+  const nanos = Math.max(1, nanosOf(write.reserveUsd));
+  const denial = reserve(run.s, run.row, write.name, nanos);
+  if (denial === undefined) saveOpenStep(run, write, open, { reservedUsd: usdOf(nanos) });
+  else if (denial.action === "reject") {
+    const failure = { state: StepState.FAILED, errorReason: "BUDGET_EXCEEDED", error: denial.message };
+    finishStep(run, open ?? saveOpenStep(run, write, open, {}), failure);
+  } else if (spending.denial?.action !== "hold") spending.denial = denial;
+}
+
+/** Charges an execution that has failed, and leaves its step open. A resent report is recognized by its lease. */
+export function settleStep(run: Run, write: CostWrite, open: Step | undefined, spending: Spending): void {
+  const fence = run.s.jobs.fence(run.row);
+  if (reservedByStep(open) === 0 && open?.settledFence === fence) return;
+  saveOpenStep(run, write, open, chargeExecution(run, open, write.usage, spending)).settledFence = fence;
+}
+
+function saveOpenStep(
+  run: Run,
+  { name, afterVersion }: CostWrite,
+  open: Step | undefined,
+  fields: StepRecordInit,
+): Step {
+  if (open === undefined) return addStep(run, name, { ...fields, kind: StepKind.RUN, afterVersion });
+  changeStep(run, open, fields);
+  return open;
+}
+
+/** Replaces a step's reservation, if it has one, with its usage. Returns the fields of its record that change. */
+export function chargeExecution(
+  { s, row }: Run,
+  open: Step | undefined,
+  usage: Usage | undefined,
+  spending: Spending,
+): StepRecordInit {
+  const reserved = reservedByStep(open);
+  if (reserved > 0) setReservation(s, row, reservedByJob(s, row) - reserved);
+  if (usage === undefined) return { reservedUsd: 0 };
+  spending.isUnreserved ||= reserved === 0;
+  chargeStep(s, row, usage);
+  return { reservedUsd: 0, usage: totalUsage(open, usage) };
+}
+
+/** Returns the usage of all executions of a step, including a new one. */
+function totalUsage(open: Step | undefined, usage: Usage): StepRecordInit["usage"] {
+  const r = open && readStep(open);
+  const earlier = r && readUsage(r.buf.subarray(r.usageStart, r.usageEnd));
+  const { costNanos, ...total } = addUsage(earlier ?? emptyUsage, usage);
+  return { ...total, costUsd: usdOf(costNanos) };
+}
+
+/**
+ * Holds or cancels a job that is over budget. Usage that was reserved never stops the job, because its next reservation
+ * does. A job with open reservations is told to wait instead of being held, so that it can finish what it has paid for.
+ */
+export function enforceBudgets({ s, row }: Run, { denial, isUnreserved }: Spending): void {
+  if (isUnreserved) enforcePerJobLimit(s, row);
+  if (denial?.action === "hold" && s.jobs.state(row) === JobState.active && reservedByJob(s, row) === 0)
+    holdForReservation(s, row, denial.nanos, denial.message);
+}
+
+/** Charges all reservations of a job whose lease has ended, because nobody can report their real cost any more. */
+export function forfeitReservations(s: State, row: number, change: DocumentEdit | undefined): void {
+  if (reservedByJob(s, row) === 0) return;
+  const run = findRun(s, row)!;
+  chargeStep(s, row, { ...emptyUsage, costNanos: reservedByJob(s, row) }, change);
+  setReservation(s, row, 0);
+  s.work.archivedBytes += run.journal.steps * workOfRow;
+  for (const step of stepsOf(s, run.journal)) {
+    const costNanos = reservedByStep(step);
+    if (costNanos === 0) continue;
+    changeStep(run, step, {
+      reservedUsd: 0,
+      costEstimated: true,
+      usage: totalUsage(step, { ...emptyUsage, costNanos }),
+    });
+  }
+}
