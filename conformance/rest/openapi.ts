@@ -130,7 +130,7 @@ export class OpenApi {
 type Root = "api" | "closed";
 
 /** The document itself and its page have no schema; neither have event streams. */
-const notDescribed = /^\/(openapi\.json|docs|ui|debug)|^\/api\/v1\/(events|bulk\/[^/]+\/progress)$/;
+const notDescribed = /^\/(openapi\.json|docs|ui|debug)|^\/api\/v1\/(events|bulk\/[^/]+\/progress|jobs\/[^/]+\/output)$/;
 
 /** In requests, `null` means absent. */
 function withoutNulls(value: unknown): unknown {

@@ -156,6 +156,7 @@ describe.each(layouts)("$name", (layout) => {
       await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
       jobs.active = await enqueue(`${marker}.active`);
       await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
+      await rest("POST", "/heartbeat", admin, { jobs: { [jobs.active]: { progress: { marker } } } });
       await rest("PUT", `/limits/${marker}`, admin, { queues: [marker], concurrency: 1 });
       await rest("POST", `/queues/${marker}/weight`, admin, { group: marker, weight: 2 });
       const flow = { group: marker, limits: [{ name: marker, key: marker }], sequence: { key: marker } };

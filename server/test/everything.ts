@@ -150,6 +150,7 @@ export async function readEverything(rest: Rest, jobs: Record<string, string>): 
   for (const [name, id] of Object.entries(jobs)) {
     for (const part of ["", "/children", "/dependencies", "/iterations"])
       all[`${name}${part}`] = await done(rest, "GET", `jobs/${id}${part}`);
+    all[`${name}/output`] = (await rest.get(`jobs/${id}/output?follow=false`)).text;
   }
   all.search = await done(rest, "POST", "jobs/search", { limit: 100, sort: "created_at" });
   return steady(all);

@@ -10,4 +10,5 @@ test.each([
 
 test("a query loses the values of keys only", () => {
   expect(withoutKeyIn("key=a&unique_key=b&api_key=c")).toBe("key=&unique_key=b&api_key=");
+  expect(withoutKeyIn("token=a&page_token=b")).toBe("token=&page_token=b");
 });
