@@ -116,7 +116,7 @@ describe.each([oneShard, apart])("$name", (layout) => {
     const token = await job.token({ ttl: "5s" }, browser.with(as(key)));
     const lines = await follow(auth.server.url, `${job.path}?token=${token}`);
     if (what === "expires") await auth.server.advance(5000);
-    else expect((await auth.call("DELETE", "/auth/keys", { key }, admin)).status).toBe(200);
+    else expect((await auth.call("DELETE", "/auth/keys", { key_hash: key }, admin)).status).toBe(200);
     await job.write(["too late"]);
     expect(await lines()).toEqual([]);
     expect((await read(browser, job, token)).status).toBe(401);

@@ -135,7 +135,7 @@ test("an EventSource gets each entry once while the leader of three nodes goes a
   }
   const hasLeaders = async () =>
     new Set((await shardsOf(nodes[0])).map(({ leader_id }) => leader_id).filter(Boolean)).size === 2;
-  await until("the leaders to be spread", hasLeaders);
+  await until(hasLeaders);
   await nodes[0].rest.post("namespaces", { name: "acme", shard: 1 }, admin);
   const [leader] = nodes.splice(Number((await shardsOf(nodes[0]))[1].leader_id), 1);
   const job = await runningJob(within(nodes[0], "acme"));

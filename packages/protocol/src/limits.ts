@@ -117,9 +117,9 @@ export const limits = {
   jitterMsMax: 3_600_000,
   /** The maximum number of tag conditions in an approval policy. */
   policyTagsMax: 10,
-  /** How much of its newest output a job keeps. */
+  /** How much output Corvo keeps for each job. Older entries are discarded. */
   outputBytesMax: 1024 * 1024,
-  /** The size of the text and data of one output entry together. */
+  /** The maximum total size of an output entry's text and data. */
   outputEntryBytesMax: 64 * 1024,
   /** The maximum number of webhooks in a namespace. */
   webhooksMax: 100,
