@@ -37,9 +37,9 @@ test("a stream has the stored entries, then new ones, and can be resumed until i
   ]);
   expect((await rest.get(`${job.path}?after=5`)).status).toBe(204);
 
-  await rest.post(`jobs/${job.id}/retry`);
+  expect((await rest.post(`jobs/${job.id}/retry`)).json).toHaveProperty("status");
   const retried = await follow(server.url, `${job.path}?after=4`);
-  await rest.post(`jobs/${job.id}/cancel`);
+  expect((await rest.post(`jobs/${job.id}/cancel`)).json).toHaveProperty("status");
   expect(await retried()).toEqual(["5 completed", "6 cancelled"]);
 });
 

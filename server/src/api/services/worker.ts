@@ -14,6 +14,6 @@ export const workerMethods = (deps: WorkerServiceDeps): Handlers<typeof WorkerSe
     apiVersion,
     payloadBytesMax: BigInt(deps.options.payloadBytesMax),
     clusterId: deps.clusterId,
-    features: ["flow", "time_limit", "watch_leases", "steps"],
+    features: ["flow", "time_limit", "watch_leases", "steps", "output"],
   }),
 });

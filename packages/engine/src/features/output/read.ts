@@ -8,7 +8,7 @@ import { OutputBlockSchema } from "@corvo/gen/corvo/internal/v1/output_pb.js";
 import { type OutputEntry, OutputEntrySchema, ReadOutputResponseSchema } from "@corvo/gen/corvo/v1/output_pb.js";
 import type { JobRef } from "../../core/hooks.js";
 import { archivedOwnedRecords, ownedRecords } from "../../core/owned-records.js";
-import { rangeOf, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
+import { copyBytes, rangeOf, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
 import { canAccess, findSeq40 } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { AnyTable } from "../../core/table.js";
@@ -44,7 +44,7 @@ export function liveOutput(s: State, tenant: Tenant, id: ParsedId, after: number
 export function archivedOutput(s: State, _tenant: Tenant, record: Uint8Array, after: number): JobOutput {
   const job = new ArchivedJobReader().read(record);
   const { seq, createdMs } = job;
-  return outputOf(s, { seq, createdMs }, (table) => archivedOwnedRecords(table, job), after, job);
+  return outputOf(s, { seq, createdMs }, (table) => archivedOwnedRecords(table, job).map(copyBytes), after, job);
 }
 
 /** Someone who follows a job's output. */
