@@ -76,7 +76,7 @@ async def test_a_def_handler_gets_signals_answers_and_children_by_name() -> None
     assert (worked.error, worked.result) == (None, ["x", "y", None])
     assert [one.queue for one in worked.added] == ["quote", "quote", "part", "part"]
     waiting = await run(handler, children=children)
-    assert (waiting.outcome, str(waiting.error)) == ("suspended", 'waiting for step "review"')
+    assert (waiting.outcome, str(waiting.error)) == ("suspend", 'waiting for step "review"')
 
 
 async def gathered(*branches: Any) -> None:
@@ -94,12 +94,12 @@ async def grouped(*branches: Any) -> None:
 
 
 @pytest.mark.parametrize("parallel", [gathered, gathered_with_errors, grouped])
-@pytest.mark.parametrize("outcome", ["suspended", "fail"])
+@pytest.mark.parametrize("outcome", ["suspend", "fail"])
 async def test_the_handler_stops_only_after_running_steps_are_recorded(parallel: Any, outcome: str) -> None:
     seen = []
 
     async def handler(_: None, job: corvo.Job) -> None:
-        other = job.wait_for("paid") if outcome == "suspended" else job.step("broken", broken)
+        other = job.wait_for("paid") if outcome == "suspend" else job.step("broken", broken)
         try:
             await parallel(job.step("slow", lambda: asyncio.sleep(0.08, 7)), other)
             seen.append("continued")
@@ -108,7 +108,7 @@ async def test_the_handler_stops_only_after_running_steps_are_recorded(parallel:
 
     worked = await run(handler)
     assert (worked.outcome, worked.steps["slow"].result) == (outcome, 7)
-    assert seen == ["SUSPENDED" if outcome == "suspended" else "STEP_FAILED"]
+    assert seen == ["SUSPENDED" if outcome == "suspend" else "STEP_FAILED"]
 
 
 async def test_threads_run_steps_in_parallel() -> None:
@@ -149,7 +149,7 @@ async def test_a_suspension_cannot_be_swallowed() -> None:
         return "replaced"
 
     for one in (handler, blocking):
-        assert (await run(one, middleware=[middleware])).outcome == "suspended"
+        assert (await run(one, middleware=[middleware])).outcome == "suspend"
     assert (ran, seen) == ([], [0, 0])
 
 

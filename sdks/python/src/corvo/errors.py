@@ -244,7 +244,7 @@ def is_temporary(error: CorvoError) -> bool:
 
 def is_lease_lost(error: CorvoError) -> bool:
     """Whether a request about a running job failed because this worker no longer has the job."""
-    is_about_child = ".call" in (error.field or "")
+    is_about_child = "call.job" in (error.field or "")
     return error.reason in ("STALE_FENCE", "WRONG_STATE", "NOT_FOUND", "LEASE_LOST") and not is_about_child
 
 

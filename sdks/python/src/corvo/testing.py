@@ -249,7 +249,7 @@ class Worked:
     Attributes:
         outcome: `complete` if the handler returned a value, and `fail` if it raised an ordinary exception. Otherwise it
             is `retry`, `snooze`, `discard`, `cancel`, `release`, `rate_limited`, `continue` or `hold`. It is
-            `suspended` if the job waits without a timeout for something that you did not pass to `work`.
+            `suspend` if the job waits without a timeout for something that you did not pass to `work`.
         result: The handler's result after a round trip through JSON.
         error: The exception or the outcome that finished the attempt, or None if the job completed.
         delay: The delay in seconds that a `Snooze`, a `Retry` or a `RateLimited` asked for, or None.
@@ -386,7 +386,7 @@ def _worked(
     )
 
 
-_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", RateLimited: "rate_limited", Suspend: "suspended"}
+_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", RateLimited: "rate_limited"}
 
 
 def _delay_of(outcome: Outcome) -> float | None:

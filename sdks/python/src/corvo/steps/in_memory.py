@@ -18,7 +18,7 @@ from .records import is_finished
 from .results import Approval
 
 _STEPS_MAX = 10_000
-_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "chain", "batch_id")
+_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "chain", "batch_id", "parent_id", "request_id")
 
 
 class InMemorySteps:
