@@ -24,14 +24,14 @@ async function runTests(program: string, ...args: string[]): Promise<string> {
 }
 
 test("the TypeScript tests pass", async () => {
-  expect(await runTests(process.execPath, "--test", "--test-reporter=tap")).toContain("# pass 3");
+  expect(await runTests(process.execPath, "--test", "--test-reporter=tap")).toContain("# pass 4");
 });
 
 test("the Python tests pass", async () => {
   // An installed SDK registers this plugin by itself.
-  expect(await runTests(await prepare(), "-m", "pytest", "-p", "corvo_pytest")).toContain("3 passed");
+  expect(await runTests(await prepare(), "-m", "pytest", "-p", "corvo_pytest")).toContain("4 passed");
 }, 900_000);
 
 test.runIf(proving)("the Go tests pass", async () => {
-  expect((await runTests("go", "test", "-v", "-timeout=60s")).match(/^--- PASS/gm)).toHaveLength(3);
+  expect((await runTests("go", "test", "-v", "-timeout=60s")).match(/^--- PASS/gm)).toHaveLength(4);
 });

@@ -32,9 +32,9 @@ def broken() -> None:
     raise OSError("no route")
 
 
-async def run(handler: Callable[..., Any], max_attempts: int = 3, **options: Any) -> Worked:
+async def run(handler: Callable[..., Any], **options: Any) -> Worked:
     async with asyncio.timeout(60):
-        return await work(corvo.job("steps", max_attempts=max_attempts)(handler), None, **options)
+        return await work(corvo.job("steps")(handler), None, **options)
 
 
 async def test_a_replay_returns_typed_results_and_repeats_neither_steps_nor_output() -> None:

@@ -281,6 +281,7 @@ async def work(
     state: Any = None,
     checkpoint: Any = MISSING,
     attempt_number: int = 1,
+    max_attempts: int | None = None,
     tags: dict[str, Any] | None = None,
     flow: Flow | None = None,
     steps: Mapping[str, Any] | None = None,
@@ -301,6 +302,7 @@ async def work(
         state: The value of `job.state`, which a worker would get from `lifespan`.
         checkpoint: The value of `job.last_checkpoint`.
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
+        max_attempts: Overrides the definition's option. With 1, a failing step raises `StepFailed` in the handler.
         tags: The value of `job.tags`.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
         steps: The results of `job.step` calls that count as already finished, by name. An exception makes the step
@@ -322,7 +324,7 @@ async def work(
         flow=encode_flow(flow_of(job, given[0] if job.collect else given, flow)),
         time_limit_ms=millis("time_limit", job.options.get("time_limit")),
         attempt=attempt_number,
-        max_retries=max(job.options.get("max_attempts") or 3, attempt_number),
+        max_retries=max(max_attempts or job.options.get("max_attempts") or 3, attempt_number),
         lease_duration=60,
         fence=attempt_number,
         checkpoint_json=optional_json(checkpoint, "checkpoint"),
