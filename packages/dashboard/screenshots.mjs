@@ -31,6 +31,7 @@ async function allPages(url) {
     limit: "limits/tenant",
     "limited-job": await job({ limit_name: "tenant", limit_key: "acme", state: ["pending"] }),
     job: await job({ queue: "emails.send", state: ["completed"] }, ({ attempt }) => attempt > 1),
+    run: await job({ queue: "orders.fulfil" }),
     "dead-job": await job({ state: ["dead"] }),
     "blocked-job": await job({ queue: "reports.generate" }, ({ payload }) => payload.part === "all"),
     batch: `batches/${(await api("batches")).batches[0].id}`,
@@ -54,8 +55,8 @@ await withDemo(async (url, browser) => {
     await page.screenshot({ path });
   };
   if (folder === undefined) {
-    for (const name of ["overview", "jobs", "job"]) {
-      await page.setViewportSize({ width: 1440, height: { overview: 820, jobs: 820, job: 680 }[name] });
+    for (const name of ["overview", "jobs", "job", "run"]) {
+      await page.setViewportSize({ width: 1440, height: { overview: 820, jobs: 820, job: 680, run: 820 }[name] });
       await page.emulateMedia({ colorScheme: name === "jobs" ? "dark" : "light" });
       await take(page, name, `${root}docs/images/${name}.png`);
     }

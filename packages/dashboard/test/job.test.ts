@@ -51,6 +51,11 @@ it("shows the queue of each dependency and follows it to the root cause", async 
     .poll(() => lines.allTextContents())
     .toEqual([expect.stringMatching(/blocked.*transform/), expect.stringMatching(/dead.*extract.*disk is full/)]);
 
+  await page.getByRole("tab", { name: "Related jobs" }).click();
+  await expect
+    .poll(() => page.getByRole("figure", { name: "Dependencies" }).getByRole("link").allTextContents())
+    .toEqual(["transform Dependency · blocked", "load This job · blocked"]);
+
   await page.getByRole("link", { name: "Queues", exact: true }).click();
   await page.locator('[data-row="load"]').getByText("1 job blocked").waitFor();
   await page.locator('[data-row="extract"]').getByText("1 job died recently").waitFor();
@@ -70,7 +75,7 @@ it("leads from a job to its chain or batch", async () => {
   await page.getByText("step 1 of 2").waitFor();
   await page
     .getByRole("listitem")
-    .filter({ hasText: /Step 2.*two.*not enqueued/ })
+    .filter({ hasText: /two.*Step 2.*not enqueued/ })
     .waitFor();
 
   const batch = { jobs: [{ queue: "part" }, { queue: "part" }], batch: { callback_queue: "done" } };

@@ -191,9 +191,8 @@ it("shows what each step of an agent has cost, with the same sum everywhere", as
   const text = `$${sum.toFixed(2)}`;
   await page.locator(`[data-row="${id}"]`).getByText(text).waitFor();
   await page.locator(`[data-row="${id}"]`).getByRole("link").click();
-  await page.getByRole("tab", { name: /Iterations/ }).click();
   await expect
-    .poll(() => page.getByRole("table", { name: "Iterations" }).locator("[data-row]").count())
+    .poll(() => page.getByRole("region", { name: "Iterations" }).getByRole("listitem").count())
     .toBe(steps.length);
   await page.goto(`${server.ui}inbox?job=${id}`);
   await page.locator("dl", { hasText: "Cost so far" }).getByText(text).waitFor();

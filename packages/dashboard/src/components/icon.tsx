@@ -40,6 +40,7 @@ import {
   Pencil,
   Play,
   Plus,
+  Radio,
   RotateCw,
   Route,
   ScrollText,
@@ -119,6 +120,7 @@ const icons = {
   info: Info,
   menu: Menu,
   link: Link2,
+  signal: Radio,
 } as const;
 
 export type IconName = keyof typeof icons;

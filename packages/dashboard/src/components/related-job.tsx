@@ -1,4 +1,4 @@
-// A line that summarizes a job which is related to the current one.
+// Summarizes a job that is related to the current page, as a line of text or as a node of a graph.
 import { ConnectError, Code as ErrorCode } from "@connectrpc/connect";
 import { ExplainReasonCode as Code, ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { describeError } from "../api/errors.js";
@@ -9,31 +9,51 @@ import { at } from "../router/location.js";
 import type { StateName } from "../words/states.js";
 import { reasonText } from "../words/why.js";
 import { StateMark } from "./data.js";
+import { GraphCard } from "./graph.js";
 import { JobLink } from "./job-link.js";
+
+function useJobStatus(jobId: string) {
+  const { data, error } = useLive(ExplainService.method.explainJob, { jobId }, { everyMs: 5000 });
+  const reason = data?.reasons[0];
+  const isBlocked = reason?.code === Code.WAITS_FOR_JOBS || reason?.code === Code.DEPENDENCY_FAILED;
+  const isGone = error !== null && ConnectError.from(error).code === ErrorCode.NotFound;
+  const fault = error && (isGone ? "This job does not exist, or was deleted." : describeError(error).title);
+  return { data, reason, fault, state: isBlocked ? "blocked" : (data?.state as StateName) };
+}
+
+/** A job as a node of a graph. `label` says what the job is in that graph, like `Step 2`. */
+export function JobCard({ id, label, isCurrent }: { id: string; label: string; isCurrent?: boolean }) {
+  const { data, fault, state } = useJobStatus(id);
+  if (fault || !data) return <GraphCard title={id} note={fault || label} />;
+  return (
+    <GraphCard
+      title={data.queue}
+      note={`${label} · ${state}`}
+      state={state}
+      isCurrent={isCurrent}
+      to={at("jobs", id)}
+    />
+  );
+}
 
 /**
  * One line about another job: its state, its queue and why it is not running. If that job is blocked too, the lines below
  * follow its first unfinished dependency towards the root cause, for up to `depthLeft` levels.
  */
 export function RelatedJob({ id, depthLeft = 0 }: { id: string; depthLeft?: number }) {
-  const { data, error } = useLive(ExplainService.method.explainJob, { jobId: id }, { everyMs: 5000 });
+  const { data, reason, fault, state } = useJobStatus(id);
   const now = useNow();
-  const reason = data?.reasons[0];
-  const isBlocked = reason?.code === Code.WAITS_FOR_JOBS || reason?.code === Code.DEPENDENCY_FAILED;
-  const blocker = isBlocked && depthLeft > 0 ? reason.jobIds[0] : undefined;
-  const isGone = error !== null && ConnectError.from(error).code === ErrorCode.NotFound;
+  const blocker = state === "blocked" && depthLeft > 0 ? reason?.jobIds[0] : undefined;
   return (
     <>
-      <p className="related-job" aria-busy={!data && !error}>
+      <p className="related-job" aria-busy={!data && !fault}>
         <JobLink id={id} />
-        {error ? (
-          <span className="muted">
-            {isGone ? "This job does not exist, or was deleted." : describeError(error).title}
-          </span>
+        {fault ? (
+          <span className="muted">{fault}</span>
         ) : (
           data && (
             <>
-              <StateMark state={isBlocked ? "blocked" : (data.state as StateName)} />
+              <StateMark state={state} />
               <Link to={at("queues", data.queue)}>{data.queue}</Link>
               <span className="muted">{reason && reasonText(reason, now)}</span>
             </>

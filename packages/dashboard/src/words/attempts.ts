@@ -4,7 +4,16 @@ import { type Job, type JobError, JobState } from "@corvo/gen/corvo/v1/job_pb.js
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { msOf } from "./time.js";
 
-export type Outcome = "running" | "completed" | "failed" | "cancelled" | "held" | "continued" | "released" | "ended";
+export type Outcome =
+  | "running"
+  | "completed"
+  | "failed"
+  | "cancelled"
+  | "held"
+  | "continued"
+  | "released"
+  | "suspended"
+  | "ended";
 
 export interface Attempt {
   number: number;
@@ -27,6 +36,7 @@ const outcomes: Readonly<Record<string, Outcome>> = {
   held: "held",
   continued: "continued",
   released: "released",
+  suspended: "suspended",
   requeued: "released",
 };
 
@@ -62,8 +72,13 @@ export function attemptsOf(job: Job, events: readonly SubscribeEvent[]): Attempt
   return attempts.sort((a, b) => timeOf(a) - timeOf(b));
 }
 
-/** Formats the attempt count, like `2 of 3`. An agent's iterations do not count towards the limit, so agents show no limit. */
-export function attemptsText(job: { attempt: number; maxRetries: number; agent?: unknown }, of = "of"): string {
+/** Formats the attempt count, like `2 of 3`. Iterations and steps restart the count, so their jobs show no limit. */
+export function attemptsText(
+  job: { attempt: number; maxRetries: number; agent?: unknown; stepCount?: number },
+  of = "of",
+): string {
   const limit = Math.max(1, job.maxRetries);
-  return job.agent !== undefined || job.attempt > limit ? String(job.attempt) : `${job.attempt} ${of} ${limit}`;
+  return job.agent !== undefined || job.stepCount || job.attempt > limit
+    ? String(job.attempt)
+    : `${job.attempt} ${of} ${limit}`;
 }

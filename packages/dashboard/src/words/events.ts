@@ -31,6 +31,9 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   continued: ["Continued", "active"],
   requeued: ["Requeued", "pending"],
   released: ["Released", "pending"],
+  suspended: ["Suspended", "scheduled"],
+  resumed: ["Resumed", "pending"],
+  signalled: ["Signal received", "active"],
   priority_changed: ["Priority changed", "pending"],
   batch_completed: ["Batch completed", "completed"],
 };

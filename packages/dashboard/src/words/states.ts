@@ -18,6 +18,9 @@ export function stateName(state: JobState): StateName {
   return name !== undefined && (stateNames as readonly string[]).includes(name) ? name : "pending";
 }
 
+export const isFinished = (state: JobState): boolean =>
+  state === JobState.COMPLETED || state === JobState.DEAD || state === JobState.CANCELLED;
+
 /** The names of the priorities, by their numbers in the API. */
 export const priorityNames: Readonly<Record<number, string>> = { 0: "critical", 1: "high", 2: "normal" };
 

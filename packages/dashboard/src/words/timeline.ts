@@ -1,9 +1,10 @@
 // Divides a job's life into the segments of its timeline.
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { duration } from "./numbers.js";
 
-/** A period in a job's life, during which it was waiting, running, waiting for a retry, or held. */
+/** A period in a job's life, during which it was waiting, running, waiting for a retry, held, or suspended. */
 export interface Segment {
-  kind: "wait" | "run" | "back" | "held";
+  kind: "wait" | "run" | "back" | "held" | "suspended";
   fromMs: number;
   /** The end of the period, or undefined if it is still going on. */
   toMs?: number;
@@ -22,6 +23,8 @@ const next: Readonly<Record<string, Segment["kind"] | "end">> = {
   released: "wait",
   reclaimed: "wait",
   continued: "wait",
+  resumed: "wait",
+  suspended: "suspended",
   started: "run",
   retrying: "back",
   held: "held",
@@ -48,4 +51,23 @@ export function timelineOf(events: readonly SubscribeEvent[]): Segment[] {
     if (kind !== "end") segments.push({ kind, fromMs: atMs, attempt, ok: true });
   }
   return segments;
+}
+
+export const segmentWords = {
+  wait: "waited",
+  run: "ran",
+  back: "backoff",
+  held: "held",
+  suspended: "suspended",
+} as const;
+
+/** Adds up how a job has spent its time, like `waited 2 s, ran 680 ms`. */
+export function timeSpentText(segments: readonly Segment[], nowMs: number): string {
+  const sums = Object.entries(segmentWords).map(([kind, word]) => {
+    const spent = segments
+      .filter((each) => each.kind === kind)
+      .reduce((sum, { fromMs, toMs = nowMs }) => sum + Math.max(0, toMs - fromMs), 0);
+    return spent > 0 && `${word} ${duration(spent)}`;
+  });
+  return sums.filter(Boolean).join(", ");
 }

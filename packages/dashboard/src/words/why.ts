@@ -50,6 +50,8 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
       return `${workers[0] ?? "its worker"} is not responding${left && `, lease expires in ${left}`}`;
     case Code.WAITS_FOR_JOBS:
       return `waiting for ${count(limit - current || BigInt(jobIds.length), "dependency", "dependencies")}`;
+    case Code.WAITS_FOR_STEP:
+      return `step ${reason.name}: ${withLocalTimes(detail, nowMs)}`;
     case Code.DEPENDENCY_FAILED:
       return "blocked by a dependency that did not complete";
     case Code.FINISHED:

@@ -5,7 +5,6 @@ import { corvo } from "../../api/shell.js";
 import { Ago } from "../../components/data.js";
 import { Breadcrumbs, PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
-import { RelatedJob } from "../../components/related-job.js";
 import { Stat } from "../../components/stat.js";
 import { useLive } from "../../live/use-live.js";
 import type { PageProps } from "../../router/match.js";
@@ -15,6 +14,7 @@ import { msOf } from "../../words/time.js";
 import { usualColumns } from "../jobs/columns.js";
 import { JobList } from "../jobs/list.js";
 import { useJobs } from "../jobs/use-jobs.js";
+import { BatchGraph } from "./batch-graph.js";
 import { BatchState } from "./batches.js";
 
 const { getBatch } = BatchService.method;
@@ -57,23 +57,21 @@ function Content({ batch }: { batch: Batch }) {
         <Stat title="Cancelled" value={exact(batch.cancelled)} />
         <Stat title="Deleted" value={exact(batch.deleted)} />
       </section>
-      {batch.callbackQueue !== "" && (
-        <section className="band" aria-label="Callback job">
-          <div className="w6">
-            <div className="cap">
-              <h2>Callback job</h2>
-            </div>
-            {batch.callbackJobId === "" ? (
-              <p className="muted">
-                It will be enqueued in {batch.callbackQueue} when {batch.state === "open" && "the batch is sealed and "}
+      <section className="band" aria-label="Progress">
+        <div className="w6">
+          <div className="cap">
+            <h2>Progress</h2>
+            {batch.callbackQueue !== "" && batch.callbackJobId === "" && (
+              <span className="t-12 muted">
+                The callback will be enqueued in {batch.callbackQueue} when{" "}
+                {batch.state === "open" && "the batch is sealed and "}
                 all jobs have finished.
-              </p>
-            ) : (
-              <RelatedJob id={batch.callbackJobId} />
+              </span>
             )}
           </div>
-        </section>
-      )}
+          <BatchGraph batch={batch} />
+        </div>
+      </section>
       <JobList jobs={jobs} query={query} nowMs={0} columns={usualColumns} />
     </>
   );

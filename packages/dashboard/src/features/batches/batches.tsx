@@ -85,7 +85,7 @@ export function BatchState({ batch: { state, failed }, chip }: { batch: Batch; c
   return <StateMark state={state === "open" ? "pending" : "active"} word={state} chip={chip} />;
 }
 
-export function BatchProgress({ batch: { total, pending } }: { batch: Batch }) {
+function BatchProgress({ batch: { total, pending } }: { batch: Batch }) {
   return (
     <span className="batch-progress">
       <Bar share={total > 0n ? Number(total - pending) / Number(total) : 0} tone="active" />

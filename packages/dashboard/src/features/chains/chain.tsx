@@ -3,9 +3,10 @@ import { BatchService, type ChainInfo } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { call } from "../../api/call.js";
 import { corvo } from "../../api/shell.js";
 import { Ago, StateMark } from "../../components/data.js";
+import { Graph, GraphCard } from "../../components/graph.js";
 import { Breadcrumbs, PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
-import { RelatedJob } from "../../components/related-job.js";
+import { JobCard } from "../../components/related-job.js";
 import { useLive } from "../../live/use-live.js";
 import type { PageProps } from "../../router/match.js";
 import type { StateName } from "../../words/states.js";
@@ -38,7 +39,7 @@ export default function ChainPage({ params: { id } }: PageProps) {
           <div className="cap">
             <h2>Steps</h2>
           </div>
-          <Loaded query={found}>{({ chain }) => chain && <ChainSteps chain={chain} />}</Loaded>
+          <Loaded query={found}>{({ chain }) => chain && <ChainGraph chain={chain} />}</Loaded>
         </div>
       </section>
     </>
@@ -54,29 +55,20 @@ export function ChainState({ chain: { state }, chip }: { chain: ChainInfo; chip?
 }
 
 /** The steps of a chain, followed by its failure and exit handlers. The step of `currentJobId` is highlighted. */
-export function ChainSteps({ chain, currentJobId }: { chain: ChainInfo; currentJobId?: string }) {
-  const rows = [
-    ...chain.steps.map((step, i) => [`Step ${i + 1}`, step] as const),
-    ["On failure", chain.onFailure] as const,
-    ["On exit", chain.onExit] as const,
-  ];
-  return (
-    <ol className="chain-steps">
-      {rows.map(
-        ([name, step]) =>
-          step && (
-            <li key={name} aria-current={step.jobId === currentJobId ? "step" : undefined}>
-              <span className="muted">{name}</span>
-              {step.jobId === "" ? (
-                <p className="related-job">
-                  {step.queue} <span className="muted">not enqueued</span>
-                </p>
-              ) : (
-                <RelatedJob id={step.jobId} />
-              )}
-            </li>
-          ),
-      )}
-    </ol>
+export function ChainGraph({ chain, currentJobId }: { chain: ChainInfo; currentJobId?: string }) {
+  const card = (label: string, { jobId, queue }: ChainInfo["steps"][number]) =>
+    jobId === "" ? (
+      <GraphCard title={queue} note={`${label} · not enqueued`} />
+    ) : (
+      <JobCard id={jobId} label={label} isCurrent={jobId === currentJobId} />
+    );
+  const steps = chain.steps.map((step, i) => ({
+    id: String(i),
+    after: [String(i - 1)],
+    card: card(`Step ${i + 1}`, step),
+  }));
+  const handlers = Object.entries({ "On failure": chain.onFailure, "On exit": chain.onExit }).flatMap(([id, step]) =>
+    step ? { id, after: [String(chain.step)], dashed: true, card: card(id, step) } : [],
   );
+  return <Graph label="Graph of the chain" nodes={[...steps, ...handlers]} />;
 }

@@ -220,6 +220,12 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       ),
     },
     {
+      title: "Reserved",
+      number: true,
+      cell: ({ reservedUsd }) =>
+        reservedUsd > 0 ? <span title="Reserved by running steps, and not spent yet">{money(reservedUsd)}</span> : "–",
+    },
+    {
       title: "Limit per job",
       number: true,
       cell: ({ perJobUsd }) => (perJobUsd === undefined ? "–" : money(perJobUsd)),

@@ -1,7 +1,9 @@
 // The panel in which an operator approves or rejects a held job.
 import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
 import { approve, reject } from "../../api/job-calls.js";
 import { useNow } from "../../api/server-status.js";
@@ -11,7 +13,7 @@ import { Age, Ago, Bar, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
 import { LongText } from "../../components/long-text.js";
-import { Loaded } from "../../components/panel-state.js";
+import { Loaded, Loading } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
@@ -19,10 +21,13 @@ import { at } from "../../router/location.js";
 import { approvalDeadlineText } from "../../words/approval-deadline.js";
 import { approvalRequestText } from "../../words/approval-request.js";
 import { money } from "../../words/numbers.js";
+import { isOpenQuestion, waitsOnlyForSteps } from "../../words/steps.js";
 import { msOf } from "../../words/time.js";
 import { holdingResult, type ToolRequest, toolRequestOf } from "../../words/tool-request.js";
 import { shown } from "../../words/untrusted.js";
-import { Iterations } from "../runs/iterations.js";
+import { StepsPanel } from "../steps/steps-panel.js";
+import { noSteps, useSteps } from "../steps/use-steps.js";
+import { AnswerBar, QuestionContext } from "./question.js";
 
 const { getJob } = JobService.method;
 
@@ -39,8 +44,7 @@ export interface DecisionProps {
 /** Shows everything that an operator needs in order to approve or reject one held job. */
 export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
   const { id: jobId, queue, createdAt, heldAt, payloadJson } = summary;
-  const act = useAct();
-  const [note, setNote] = useState("");
+  const { question, records, isLoading, next } = useQuestion(jobId, onDecided);
   const job = useLive(getJob, { jobId }, { everyMs: 10_000 });
   const iterations = useLive(AgentService.method.listIterations, { jobId }, { everyMs: 10_000 });
   const steps = iterations.data?.iterations ?? [];
@@ -52,9 +56,12 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
   const result = holdingResult(summary, steps);
   const request = useMemo(() => toolRequestOf(result), [result]);
   const title = request && summary.holdReason === "" ? toolRequestTitle(request) : approvalRequestText(summary);
-  const decide = async (done: Promise<boolean>): Promise<void> => {
-    if (await done) onDecided();
-  };
+  if (isLoading)
+    return (
+      <article className="decision">
+        <Loading />
+      </article>
+    );
   return (
     <article className="decision" aria-labelledby="ask">
       <header className="page-head">
@@ -64,7 +71,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
             Inbox, {place} of {total}
           </Link>
           <h2 id="ask" className="title">
-            {title}
+            {question?.question ?? title}
           </h2>
           <p className="answer">
             <StateMark state="held" chip />
@@ -80,48 +87,84 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
       </header>
       <Loaded query={job}>
         {({ job: found }) =>
-          found && <Content job={{ ...found, payloadJson }} request={request} steps={steps} dueMs={dueMs} />
+          found &&
+          (question ? (
+            <QuestionContext job={{ ...found, payloadJson }} step={question} steps={records} />
+          ) : (
+            <Content job={{ ...found, payloadJson }} request={request} steps={steps} records={records} dueMs={dueMs} />
+          ))
         }
       </Loaded>
-      <footer className="decide">
-        <label className="field">
-          <input
-            placeholder="Note (required to reject or send back)"
-            aria-label="Note for the agent"
-            value={note}
-            maxLength={4096}
-            onChange={(event) => setNote(event.target.value)}
-          />
-        </label>
-        <ActionButton
-          call={reject(jobId, note)}
-          className="tall"
-          data-key="d"
-          blocked={note.trim() === "" ? "Enter the reason in the note first" : undefined}
-          onClick={() => void decide(act(reject(jobId, note), { done: "Rejected. The job is now dead" }))}
-        >
-          Reject<kbd aria-hidden>D</kbd>
-        </ActionButton>
-        <ActionButton
-          call={reject(jobId, note, true)}
-          className="tall"
-          data-key="s"
-          blocked={note.trim() === "" ? "Describe the changes that you want in the note first" : undefined}
-          onClick={() => void decide(act(reject(jobId, note, true), { done: "Sent back with your note" }))}
-        >
-          Send back<kbd aria-hidden>S</kbd>
-        </ActionButton>
-        <ActionButton
-          call={approve(jobId, note)}
-          kind="main"
-          className="tall"
-          data-key="a"
-          onClick={() => void decide(act(approve(jobId, note), { done: "Approved. The job will continue" }))}
-        >
-          Approve<kbd aria-hidden>A</kbd>
-        </ActionButton>
-      </footer>
+      {question ? (
+        <AnswerBar key={question.name} jobId={jobId} step={question} onDone={next} />
+      ) : (
+        <DecisionBar jobId={jobId} onDecided={onDecided} />
+      )}
     </article>
+  );
+}
+
+/**
+ * Finds the question that is holding a job, if there is one. The question stays the same until `next` is called, so
+ * that an answer always applies to the question that the user has read.
+ */
+function useQuestion(jobId: string, onLast: () => void) {
+  const explained = useLive(ExplainService.method.explainJob, { jobId });
+  const found = useSteps(jobId, 2000);
+  const records = (found.data ?? noSteps).steps;
+  const [name, setName] = useState<string>();
+  const question = records.find((step) => step.name === name);
+  const following = records.find((step) => isOpenQuestion(step) && step !== question);
+  if (name === undefined && following && waitsOnlyForSteps(explained.data)) setName(following.name);
+  const next = (): void => (following ? setName(following.name) : onLast());
+  return { question, records, next, isLoading: !explained.isFetched || !found.isFetched };
+}
+
+function DecisionBar({ jobId, onDecided }: { jobId: string; onDecided(): void }) {
+  const act = useAct();
+  const [note, setNote] = useState("");
+  const decide = async (done: Promise<boolean>): Promise<void> => {
+    if (await done) onDecided();
+  };
+  return (
+    <footer className="decide">
+      <label className="field">
+        <input
+          placeholder="Note (required to reject or send back)"
+          aria-label="Note for the agent"
+          value={note}
+          maxLength={4096}
+          onChange={(event) => setNote(event.target.value)}
+        />
+      </label>
+      <ActionButton
+        call={reject(jobId, note)}
+        className="tall"
+        data-key="d"
+        blocked={note.trim() === "" ? "Enter the reason in the note first" : undefined}
+        onClick={() => void decide(act(reject(jobId, note), { done: "Rejected. The job is now dead" }))}
+      >
+        Reject<kbd aria-hidden>D</kbd>
+      </ActionButton>
+      <ActionButton
+        call={reject(jobId, note, true)}
+        className="tall"
+        data-key="s"
+        blocked={note.trim() === "" ? "Describe the changes that you want in the note first" : undefined}
+        onClick={() => void decide(act(reject(jobId, note, true), { done: "Sent back with your note" }))}
+      >
+        Send back<kbd aria-hidden>S</kbd>
+      </ActionButton>
+      <ActionButton
+        call={approve(jobId, note)}
+        kind="main"
+        className="tall"
+        data-key="a"
+        onClick={() => void decide(act(approve(jobId, note), { done: "Approved. The job will continue" }))}
+      >
+        Approve<kbd aria-hidden>A</kbd>
+      </ActionButton>
+    </footer>
   );
 }
 
@@ -137,10 +180,11 @@ interface ContentProps {
   job: Job;
   request: ToolRequest | undefined;
   steps: readonly Iteration[];
+  records: readonly StepRecord[];
   dueMs: number | undefined;
 }
 
-function Content({ job, request, steps, dueMs }: ContentProps) {
+function Content({ job, request, steps, records, dueMs }: ContentProps) {
   const { agent, costUsd, holdReason } = job;
   const lastCost = steps.findLast((step) => step.costUsd > 0)?.costUsd;
   return (
@@ -191,7 +235,7 @@ function Content({ job, request, steps, dueMs }: ContentProps) {
         </div>
         <JsonView text={job.payloadJson} name={job.id} />
       </section>
-      {steps.length > 0 && <Iterations steps={steps} />}
+      {steps.length + records.length > 0 && <StepsPanel job={job} steps={records} iterations={steps} />}
     </>
   );
 }

@@ -2,6 +2,7 @@
 import { skipToken } from "@connectrpc/connect-query";
 import { AgentService, type ApprovalPolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import { ExplainReasonCode } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useRef, useState } from "react";
@@ -15,12 +16,14 @@ import { Icon } from "../../components/icon.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, Loading } from "../../components/panel-state.js";
 import { useWatched } from "../../live/client.js";
+import { useFollowed } from "../../live/use-followed.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter, withQuery } from "../../router/location.js";
 import { approvalDueMs } from "../../words/approval-deadline.js";
 import { approvalRequestText } from "../../words/approval-request.js";
 import { duration, exact, money } from "../../words/numbers.js";
+import { explicitDeadline } from "../../words/steps.js";
 import { clock, msOf } from "../../words/time.js";
 import { Decision } from "./decision.js";
 
@@ -54,9 +57,21 @@ function usePolicies(): readonly ApprovalPolicy[] {
   return useLive(listApprovalPolicies, request, { everyMs: 30_000 }).data?.policies ?? [];
 }
 
+/** Returns the deadlines of open questions by job ID. The live stream lacks them, so one search fetches them all. */
+function useQuestionDeadlines(): ReadonlyMap<string, number | undefined> {
+  const { data } = useFollowed(
+    SearchService.method.searchJobs,
+    { state: ["held"], why: true, order: "asc", limit: 200 },
+    5000,
+  );
+  const asking = data?.jobs.filter(({ why }) => why?.code === ExplainReasonCode.WAITS_FOR_STEP) ?? [];
+  return new Map(asking.map((job) => [job.id, explicitDeadline(heldMs(job), msOf(job.why?.until))]));
+}
+
 export default function InboxPage() {
   const { held, openId, current, next } = useInbox();
   const policies = usePolicies();
+  const deadlines = useQuestionDeadlines();
   const now = useNow();
   if (held === undefined)
     return (
@@ -77,7 +92,14 @@ export default function InboxPage() {
         />
         <ul>
           {held.map((job) => (
-            <Item key={job.id} job={job} isCurrent={job === current} now={now} dueMs={approvalDueMs(job, policies)} />
+            <Item
+              key={job.id}
+              job={job}
+              isCurrent={job === current}
+              now={now}
+              dueMs={approvalDueMs(job, policies)}
+              deadlineMs={deadlines.get(job.id)}
+            />
           ))}
         </ul>
         <Decided now={now} />
@@ -96,7 +118,7 @@ export default function InboxPage() {
       ) : (
         <article className="decision">
           <Empty title="No jobs are waiting for approval">
-            Held jobs appear here, so that you can approve or reject them.
+            Held jobs and questions from steps appear here, so that you can approve or reject them.
           </Empty>
         </article>
       )}
@@ -153,7 +175,17 @@ function Decided({ now }: { now: number }) {
 /** Returns the time since which a job has been waiting for a decision. */
 const heldMs = (job: JobSummary): number => msOf(job.heldAt) ?? msOf(job.createdAt) ?? 0;
 
-function Item({ job, isCurrent, now, dueMs }: { job: JobSummary; isCurrent: boolean; now: number; dueMs?: number }) {
+interface ItemProps {
+  job: JobSummary;
+  isCurrent: boolean;
+  now: number;
+  /** When an approval policy expects a decision. */
+  dueMs?: number;
+  /** When the job's question times out. */
+  deadlineMs?: number;
+}
+
+function Item({ job, isCurrent, now, dueMs, deadlineMs }: ItemProps) {
   return (
     <li aria-current={isCurrent || undefined}>
       <Link to={withQuery("inbox", { job: job.id })}>
@@ -162,7 +194,10 @@ function Item({ job, isCurrent, now, dueMs }: { job: JobSummary; isCurrent: bool
           {dueMs !== undefined && dueMs <= now && <span className="tone s-dead">overdue, </span>}
           <Age since={heldMs(job)} />
         </span>
-        <span className="muted">{job.queue}</span>
+        <span className="muted">
+          {job.queue}
+          {deadlineMs && <span className="tone s-held"> · {duration(deadlineMs - now)} left</span>}
+        </span>
         <span className="n muted">{job.costUsd > 0 && money(job.costUsd)}</span>
       </Link>
     </li>

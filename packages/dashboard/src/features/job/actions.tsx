@@ -1,5 +1,8 @@
 // The actions for one job, and their dialogs.
+
+import type { ExplainJobResponse } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
@@ -10,13 +13,19 @@ import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import type { MenuItem } from "../../components/menu.js";
 import { NoteDialog } from "../../components/note-dialog.js";
+import { isFinished } from "../../words/states.js";
+import { waitsOnlyForSteps } from "../../words/steps.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
+import { RetryDialog, SignalDialog } from "../steps/step-actions.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
-const finished = new Set([JobState.DEAD, JobState.CANCELLED, JobState.COMPLETED]);
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
-export function useJobActions(onDeleted: () => void) {
+export function useJobActions(
+  onDeleted: () => void,
+  steps: readonly StepRecord[],
+  explained: ExplainJobResponse | undefined,
+) {
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
@@ -25,9 +34,13 @@ export function useJobActions(onDeleted: () => void) {
   const cancel = (id: string) => (): void => void act(calls.cancel(id), { done: "Job cancelled", undo: retry(id) });
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held", undo: approve(id) });
 
-  const buttons = ({ id, state }: Job): ReactNode => (
+  // A question has its own buttons. Rejecting it does not make the job dead, and its job can be cancelled.
+  const isOnHold = (state: JobState, suspended: boolean): boolean =>
+    state === JobState.HELD && (!suspended || (explained?.state === "held" && !waitsOnlyForSteps(explained)));
+
+  const buttons = ({ id, state, suspended }: Job): ReactNode => (
     <>
-      {state === JobState.HELD && (
+      {isOnHold(state, suspended) && (
         <>
           <ActionButton
             method={JobService.method.rejectJob}
@@ -47,7 +60,7 @@ export function useJobActions(onDeleted: () => void) {
           Retry
         </ActionButton>
       )}
-      {canWait.has(state) && state !== JobState.PENDING && (
+      {canWait.has(state) && state !== JobState.PENDING && !suspended && (
         <ActionButton call={calls.retry(id)} icon="resume" data-key="r" onClick={retry(id)}>
           Run now
         </ActionButton>
@@ -57,7 +70,7 @@ export function useJobActions(onDeleted: () => void) {
           Hold
         </ActionButton>
       )}
-      {!finished.has(state) && state !== JobState.HELD && (
+      {!isFinished(state) && !isOnHold(state, suspended) && (
         <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id)}>
           Cancel
         </ActionButton>
@@ -83,7 +96,19 @@ export function useJobActions(onDeleted: () => void) {
           />,
         ),
     });
-    const isOpen = !finished.has(state) && state !== JobState.HELD;
+    const isOpen = !isFinished(state) && state !== JobState.HELD;
+    const signal: MenuItem = {
+      label: "Send a signal",
+      icon: "signal",
+      method: StepService.method.signalJob,
+      act: () => setDialog(<SignalDialog jobId={id} onClose={close} />),
+    };
+    const restart: MenuItem = {
+      label: "Retry from the start",
+      icon: "retrying",
+      method: JobService.method.retryJob,
+      act: () => setDialog(<RetryDialog jobId={id} steps={steps} onClose={close} />),
+    };
     return [
       ...(isOpen ? [withNote("Cancel", calls.cancel, "Job cancelled")] : []),
       ...(isOpen ? [withNote("Hold", calls.hold, "Job held")] : []),
@@ -103,6 +128,7 @@ export function useJobActions(onDeleted: () => void) {
             },
           ]
         : []),
+      ...(!isFinished(state) ? [signal] : steps.length > 0 ? [restart] : []),
       {
         label: "Duplicate",
         icon: "plus",

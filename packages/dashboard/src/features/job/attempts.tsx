@@ -61,6 +61,7 @@ const tones: Readonly<Record<Outcome, StateName>> = {
   held: "held",
   continued: "completed",
   released: "pending",
+  suspended: "scheduled",
   ended: "pending",
 };
 

@@ -1,11 +1,11 @@
 // The panel with a job's options and cost.
 import type { Flow, Sequence } from "@corvo/gen/corvo/v1/flow_pb.js";
 import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
-import type { ReactNode } from "react";
 import { useNow } from "../../api/server-status.js";
+import { type Fact, FactList } from "../../components/fact-list.js";
 import { JobLink } from "../../components/job-link.js";
 import { Link } from "../../router/link.js";
-import { at } from "../../router/location.js";
+import { at, withQuery } from "../../router/location.js";
 import { jobsWhere, limitAt } from "../../words/addresses.js";
 import { attemptsText } from "../../words/attempts.js";
 import { inQuotes } from "../../words/conditions.js";
@@ -26,7 +26,7 @@ export function JobFacts({ job }: { job: Job }) {
   const delays: Record<string, string> = { none: "none", fixed: base };
   const backoff =
     job.maxRetries > 1 && (delays[job.retryBackoff] ?? `${base} to ${duration(Number(job.retryMaxDelayMs))}`);
-  const rows: [string, ReactNode][] = [
+  const rows: Fact[] = [
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
@@ -36,37 +36,33 @@ export function JobFacts({ job }: { job: Job }) {
     ["Retry backoff", backoff],
     ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],
     ["Lease expires", time(job.leaseExpiresAt)],
-    ["Scheduled for", time(job.scheduledAt)],
+    ["Scheduled for", !job.suspended && time(job.scheduledAt)],
     ["Expires", time(job.expireAt)],
-    ["Parent", job.parentId && <JobLink id={job.parentId} />],
+    ["Parent", job.parentId && <JobLink id={job.parentId} step={job.parentStep} />],
+    [
+      "Parent's step",
+      job.parentStep && (
+        <Link className="link" to={withQuery(at("jobs", job.parentId), { step: job.parentStep })}>
+          {job.parentStep}
+        </Link>
+      ),
+    ],
     ["Chain", job.chainId && <Link to={at("chains", job.chainId)}>step {(job.chainStep ?? 0) + 1}</Link>],
     ["Batch", job.batchId && <Link to={at("batches", job.batchId)}>{job.batchId}</Link>],
     ["Schedule", job.scheduleId],
     ["Cost", job.costUsd > 0 && money(job.costUsd)],
   ];
-  return (
-    <dl className="w2 facts">
-      {rows.map(
-        ([name, value]) =>
-          value && (
-            <div key={name}>
-              <dt>{name}</dt>
-              <dd>{value}</dd>
-            </div>
-          ),
-      )}
-    </dl>
-  );
+  return <FactList className="w2" facts={rows} />;
 }
 
 /** Returns the rows for a job's group, limits and sequence. Each links to the other jobs that share it. */
-function flowRows(queue: string, { group, limits, sequence }: Flow): [string, ReactNode][] {
+function flowRows(queue: string, { group, limits, sequence }: Flow): Fact[] {
   const jobsWith = (name: string, value: string) => (
     <Link className="link" to={jobsWhere(`queue:${inQuotes(queue)} ${name}:${inQuotes(value)}`)}>
       {value}
     </Link>
   );
-  const limitRow = ({ name, key, cost = 1 }: Flow["limits"][number]): [string, ReactNode] => [
+  const limitRow = ({ name, key, cost = 1 }: Flow["limits"][number]): Fact => [
     `Limit ${name}`,
     <>
       <Link className="link" to={limitAt(name, key)}>

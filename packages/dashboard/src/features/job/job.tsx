@@ -19,18 +19,20 @@ import { eventWords } from "../../words/events.js";
 import { bytes, exact } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
 import { bothZones, msOf, precise } from "../../words/time.js";
-import { Run } from "../runs/iterations.js";
+import { StepsPanel } from "../steps/steps-panel.js";
 import { useJobActions } from "./actions.js";
 import { Attempts } from "./attempts.js";
 import { JobFacts } from "./facts.js";
+import { Output } from "./output.js";
 import { Relations } from "./relations.js";
 import { Timeline } from "./timeline.js";
-import { useJob } from "./use-job.js";
+import { useJob, useRun } from "./use-job.js";
 import { Why } from "./why.js";
 
 export default function JobPage({ params: { id } }: PageProps) {
-  const { job, found, explained, events, isDeleted } = useJob(id);
-  const { buttons, menu } = useJobActions(() => navigate("jobs"));
+  const { job, found, explained, events, hasAllEvents, isDeleted } = useJob(id);
+  const { steps, unreadSignals, iterations, error } = useRun(id, job);
+  const { buttons, menu } = useJobActions(() => navigate("jobs"), steps, explained.data);
   return (
     <>
       <PageHead
@@ -46,7 +48,7 @@ export default function JobPage({ params: { id } }: PageProps) {
         <>
           <section className="band" aria-label="Status and settings">
             {explained.data ? (
-              <Why explained={explained.data} />
+              <Why jobId={id} explained={explained.data} steps={steps} unreadSignals={unreadSignals} />
             ) : (
               <div className="w4">{explained.error ? <Failed error={explained.error} /> : <Loading />}</div>
             )}
@@ -54,7 +56,18 @@ export default function JobPage({ params: { id } }: PageProps) {
               <JobFacts job={job} />
             </ErrorBoundary>
           </section>
-          <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
+          {steps.length > 0 || iterations?.length ? (
+            <ErrorBoundary data={steps}>
+              <StepsPanel job={job} steps={steps} iterations={iterations} events={hasAllEvents ? events : undefined} />
+            </ErrorBoundary>
+          ) : error && (job.stepCount > 0 || job.agent) ? (
+            <Failed error={error} />
+          ) : job.stepCount > 0 ? (
+            <Loading />
+          ) : (
+            <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
+          )}
+          <Output job={job} />
           <Details job={job} events={events} />
         </>
       ) : isDeleted ? (
@@ -70,9 +83,11 @@ export default function JobPage({ params: { id } }: PageProps) {
 
 function Summary({ job }: { job: Job }) {
   const waits = job.state === JobState.PENDING || job.state === JobState.RETRYING || job.state === JobState.SCHEDULED;
-  const attempt = waits
-    ? `waiting for attempt ${attemptsText({ ...job, attempt: job.attempt + 1 })}`
-    : `attempt ${attemptsText(job)}`;
+  const attempt = job.suspended
+    ? "suspended, using no worker"
+    : waits
+      ? `waiting for attempt ${attemptsText({ ...job, attempt: job.attempt + 1 })}`
+      : `attempt ${attemptsText(job)}`;
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
@@ -116,9 +131,6 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
             { title: "Attempts", note: attempts.length, content: () => <Attempts job={job} attempts={attempts} /> },
             { title: "Events", note: events.length, content: () => <Events events={events} /> },
             { title: "Related jobs", content: () => <Relations job={job} /> },
-            ...(job.agent
-              ? [{ title: "Iterations", note: job.agent.iteration, content: () => <Run jobId={job.id} /> }]
-              : []),
           ]}
         />
       </div>

@@ -5,13 +5,14 @@ import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { ReactNode } from "react";
 import { useState } from "react";
 import { Button } from "../../components/button.js";
+import { Graph, GraphCard, type GraphNode } from "../../components/graph.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
-import { RelatedJob } from "../../components/related-job.js";
+import { JobCard, RelatedJob } from "../../components/related-job.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { BatchProgress } from "../batches/batches.js";
-import { ChainSteps } from "../chains/chain.js";
+import { BatchGraph } from "../batches/batch-graph.js";
+import { ChainGraph } from "../chains/chain.js";
 
 const everyMs = 5000;
 
@@ -22,20 +23,28 @@ export function Relations({ job: { id: jobId, chainId, batchId, parentId } }: { 
     <Loaded query={dependencies}>
       {({ dependsOn, dependents }) => {
         const lists = [
-          { title: "Depends on", ids: dependsOn.map((each) => each.jobId) },
-          { title: "Jobs that depend on this job", ids: dependents },
-          { title: "Parent job", ids: parentId === "" ? [] : [parentId] },
-          { title: "Child jobs", ids: children.data?.jobs.map(({ id }) => id) ?? [] },
-        ].filter(({ ids }) => ids.length > 0);
+          {
+            title: "Dependencies",
+            before: dependsOn.map((each) => each.jobId),
+            after: dependents,
+            labels: ["Dependency", "Dependent"],
+          },
+          {
+            title: "Parent and children",
+            before: parentId === "" ? [] : [parentId],
+            after: children.data?.jobs.map(({ id }) => id) ?? [],
+            labels: ["Parent", "Child"],
+          },
+        ].filter(({ before, after }) => before.length + after.length > 0);
         if (lists.length === 0 && chainId === "" && batchId === "")
           return <Empty title="No related jobs">This job has no chain, batch, parent, children or dependencies.</Empty>;
         return (
           <>
             {chainId !== "" && <InChain chainId={chainId} jobId={jobId} />}
             {batchId !== "" && <InBatch batchId={batchId} />}
-            {lists.map(({ title, ids }) => (
-              <Section key={title} title={title}>
-                <RelatedJobs ids={ids} />
+            {lists.map((list) => (
+              <Section key={list.title} title={list.title}>
+                <NeighbourGraph jobId={jobId} {...list} />
               </Section>
             ))}
           </>
@@ -63,7 +72,7 @@ function InChain({ chainId, jobId }: { chainId: string; jobId: string }) {
   );
   return (
     <Section title={<>Part of chain {link}</>}>
-      <Loaded query={found}>{({ chain }) => chain && <ChainSteps chain={chain} currentJobId={jobId} />}</Loaded>
+      <Loaded query={found}>{({ chain }) => chain && <ChainGraph chain={chain} currentJobId={jobId} />}</Loaded>
     </Section>
   );
 }
@@ -77,7 +86,7 @@ function InBatch({ batchId }: { batchId: string }) {
   );
   return (
     <Section title={<>Part of batch {link}</>}>
-      <Loaded query={found}>{({ batch }) => batch && <BatchProgress batch={batch} />}</Loaded>
+      <Loaded query={found}>{({ batch }) => batch && <BatchGraph batch={batch} />}</Loaded>
     </Section>
   );
 }
@@ -85,13 +94,45 @@ function InBatch({ batchId }: { batchId: string }) {
 /** Each job costs a request, so long lists are shown in portions. */
 const portion = 10;
 
-/** Lists related jobs. With `findsRootCause`, a job that is blocked itself also shows what blocks it. */
-export function RelatedJobs({ ids, findsRootCause }: { ids: readonly string[]; findsRootCause?: boolean }) {
+interface NeighbourGraphProps {
+  jobId: string;
+  title: string;
+  before: readonly string[];
+  after: readonly string[];
+  /** What to call a job in `before`, and a job in `after`. */
+  labels: readonly string[];
+}
+
+/** Draws a job between the jobs that lead to it and the jobs that it leads to. */
+function NeighbourGraph({ jobId, title, before, after, labels }: NeighbourGraphProps) {
+  const [limit, setLimit] = useState(portion);
+  const layer = (ids: readonly string[], label: string, from: string[]): GraphNode[] =>
+    ids.slice(0, limit + 1).map((id, i) => ({
+      id: `${label} ${id}`,
+      after: from,
+      card:
+        i < limit ? (
+          <JobCard id={id} label={label} />
+        ) : (
+          <GraphCard title="Show more" note={`${limit} shown`} onClick={() => setLimit(limit + portion)} />
+        ),
+    }));
+  const sources = layer(before, labels[0], []);
+  const own = {
+    id: jobId,
+    after: sources.map(({ id }) => id),
+    card: <JobCard id={jobId} label="This job" isCurrent />,
+  };
+  return <Graph label={title} nodes={[...sources, own, ...layer(after, labels[1], [jobId])]} />;
+}
+
+/** Lists related jobs. A job that is blocked itself also shows what blocks it. */
+export function RelatedJobs({ ids }: { ids: readonly string[] }) {
   const [limit, setLimit] = useState(portion);
   return (
     <div className="related">
       {ids.slice(0, limit).map((id) => (
-        <RelatedJob key={id} id={id} depthLeft={findsRootCause ? rootCauseDepthMax : 0} />
+        <RelatedJob key={id} id={id} depthLeft={rootCauseDepthMax} />
       ))}
       {ids.length > limit && <Button onClick={() => setLimit(limit + portion)}>Show more</Button>}
     </div>

@@ -1,10 +1,8 @@
-// The timeline of a job's life.
+// The timeline of a job that has no steps or iterations.
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useNow } from "../../api/server-status.js";
 import { duration } from "../../words/numbers.js";
-import { type Segment, timelineOf } from "../../words/timeline.js";
-
-const words = { wait: "waited", run: "ran", back: "backoff", held: "held" } as const;
+import { type Segment, segmentWords, timelineOf, timeSpentText } from "../../words/timeline.js";
 
 /**
  * Shows to scale how a job has spent its time. `startsMs` is its estimated next start, which is shown if it is near.
@@ -30,22 +28,15 @@ export function Timeline({ events, startsMs }: { events: readonly SubscribeEvent
     labelled = place;
     return true;
   };
-  const sums = (["wait", "run", "back", "held"] as const)
-    .map((kind) => {
-      const spent = segments
-        .filter((each) => each.kind === kind)
-        .reduce((sum, each) => sum + endOf(each) - each.fromMs, 0);
-      return spent > 0 ? `${words[kind]} ${duration(spent)}` : "";
-    })
-    .filter(Boolean);
+  const spent = timeSpentText(segments, now);
   return (
     <section className="band" aria-labelledby="timeline">
       <div className="w6">
         <div className="cap">
           <h2 id="timeline">Timeline</h2>
-          <span className="t-12 muted">{sums.join(", ")}</span>
+          <span className="t-12 muted">{spent}</span>
         </div>
-        <svg className="strip" height="46" role="img" aria-label={`Timeline: ${sums.join(", ")}`}>
+        <svg className="strip" height="46" role="img" aria-label={`Timeline: ${spent}`}>
           {segments.map((segment) => {
             const width = ((endOf(segment) - segment.fromMs) / total) * 100;
             const x = share(segment.fromMs);
@@ -70,7 +61,7 @@ export function Timeline({ events, startsMs }: { events: readonly SubscribeEvent
                 )}
                 {segment.kind !== "run" && width > 9 && (
                   <text x={x} y="44">
-                    {words[segment.kind]} {duration(endOf(segment) - segment.fromMs)}
+                    {segmentWords[segment.kind]} {duration(endOf(segment) - segment.fromMs)}
                   </text>
                 )}
               </g>

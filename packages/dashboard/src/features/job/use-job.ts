@@ -1,18 +1,21 @@
 // Loads one job, and keeps it up to date.
 import { Code, ConnectError } from "@connectrpc/connect";
+import { skipToken } from "@connectrpc/connect-query";
+import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { useSession } from "../../api/session.js";
 import { followJobs, useWatched } from "../../live/client.js";
 import { useLive } from "../../live/use-live.js";
+import { isFinished } from "../../words/states.js";
+import { noSteps, useSteps } from "../steps/use-steps.js";
 
 const eventsShown = 500;
 const pollMs = 2000;
-const finished = [JobState.COMPLETED, JobState.DEAD, JobState.CANCELLED];
 
 /**
  * Loads a job with its events and explanation. They are refetched when the live stream reports a change, or polled if
@@ -30,7 +33,7 @@ export function useJob(id: string) {
     { everyMs: streamed === undefined && pollMs },
   );
   // Its place in line changes although nothing happens to the job itself.
-  const isSettled = streamed === null || (streamed !== undefined && finished.includes(streamed.state));
+  const isSettled = streamed === null || (streamed !== undefined && isFinished(streamed.state));
   const explained = useLive(ExplainService.method.explainJob, { jobId: id }, { everyMs: !isSettled && pollMs });
   useReadAgain(history, streamed);
   useReadAgain(explained, streamed);
@@ -43,7 +46,24 @@ export function useJob(id: string) {
   useReadAgain(found, isOld ? latest.seq : undefined);
   useReadAgain(found, differs ? streamed : undefined);
   const isDeleted = found.data !== undefined && isNotFound(found.error);
-  return { found, explained, events, isDeleted, job: isDeleted ? undefined : found.data?.job };
+  const hasAllEvents = events.length < eventsShown;
+  return { found, explained, events, hasAllEvents, isDeleted, job: isDeleted ? undefined : found.data?.job };
+}
+
+/** Loads a job's steps and iterations. They are refetched whenever the job changes, and polled until it finishes. */
+export function useRun(jobId: string, job: Job | undefined) {
+  const isLive = job !== undefined && !isFinished(job.state);
+  const steps = useSteps(jobId, isLive && (job.state === JobState.ACTIVE ? 500 : pollMs));
+  const iterations = useLive(AgentService.method.listIterations, job?.agent ? { jobId } : skipToken, {
+    everyMs: isLive && pollMs,
+  });
+  useReadAgain(steps, job);
+  useReadAgain(iterations, job?.agent && job);
+  return {
+    ...(steps.data ?? noSteps),
+    iterations: iterations.data?.iterations,
+    error: steps.error ?? iterations.error,
+  };
 }
 
 const isNotFound = (error: unknown): boolean => error !== null && ConnectError.from(error).code === Code.NotFound;

@@ -14,24 +14,34 @@ import { at } from "../../router/location.js";
 import { limitAt } from "../../words/addresses.js";
 import { keyName } from "../../words/flow.js";
 import { duration, exact, rate } from "../../words/numbers.js";
+import { isOpen, kindOf, suspensionText, waitsOnlyForSteps } from "../../words/steps.js";
 import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
 import { firstLine, reasonText } from "../../words/why.js";
 import { resumeKey } from "../limits/calls.js";
 import { resume } from "../queue/calls.js";
+import { OpenSteps, UnreadSignals } from "../steps/open-steps.js";
+import type { JobSteps } from "../steps/use-steps.js";
 import { RelatedJobs } from "./relations.js";
 
+interface WhyProps extends Omit<JobSteps, "cursor"> {
+  jobId: string;
+  explained: ExplainJobResponse;
+}
+
 /** Explains why a job is in its current state, and what would change that. */
-export function Why({ explained }: { explained: ExplainJobResponse }) {
+export function Why({ jobId, explained, steps, unreadSignals }: WhyProps) {
   const now = useNow();
   const { reasons, place, pending, ratePerSecond, estimatedStartAt, queue } = explained;
   const start = msOf(estimatedStartAt);
   const failed = reasons.find(({ code }) => code === Code.DEPENDENCY_FAILED);
+  const open = steps.filter((step) => isOpen(step) && kindOf(step) !== "function");
+  const isSuspended = open.length > 0 && waitsOnlyForSteps(explained);
   // The place is said once: by the heading, or else by the last row.
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
     <div className="w4 why-box">
-      <h2 id="why">{sentence(headline(explained, now))}</h2>
+      <h2 id="why">{sentence(isSuspended ? `This job is ${suspensionText(open, now)}` : headline(explained, now))}</h2>
       {place > 0n && start !== undefined && (
         <p className="muted">
           {place > 1n ? `At ${rate(ratePerSecond)} jobs per second, it` : "It"} should start at about{" "}
@@ -41,6 +51,7 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
       <ol>
         {reasons
           .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
+          .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
           .map((reason) => (
             <li key={`${reason.code}${reason.message}`}>
               <span title={reason.message}>{capital(reasonText(reason, now))}</span>
@@ -55,13 +66,12 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
                 command={inNamespace(reason.code === Code.WAITS_FOR_JOBS ? (failed?.remedy ?? "") : reason.remedy)}
               />
               {reason.jobIds.length > 0 && (
-                <RelatedJobs
-                  ids={reason.code === Code.WAITS_FOR_JOBS ? reason.jobIds : reason.jobIds.slice(0, 3)}
-                  findsRootCause
-                />
+                <RelatedJobs ids={reason.code === Code.WAITS_FOR_JOBS ? reason.jobIds : reason.jobIds.slice(0, 3)} />
               )}
             </li>
           ))}
+        <OpenSteps jobId={jobId} open={open} />
+        <UnreadSignals signals={unreadSignals} />
         {showsPlace && (
           <li>
             <span>Position in the queue</span>

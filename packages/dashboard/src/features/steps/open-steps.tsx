@@ -1,0 +1,78 @@
+// The rows at the top of a job's page that say what the job is waiting for, and which signals it has not read.
+import type { StepRecord, UnreadSignal } from "@corvo/gen/corvo/v1/step_pb.js";
+import { useNow } from "../../api/server-status.js";
+import { Ago } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { RelatedJob } from "../../components/related-job.js";
+import { count, duration } from "../../words/numbers.js";
+import { deadlineOf, groupSteps, kindOf, type StepGroup, statusOf, waitText } from "../../words/steps.js";
+import { bothZones, msOf } from "../../words/time.js";
+import { payloadText } from "../../words/why.js";
+import { WaitActions } from "./step-actions.js";
+
+const rowsMax = 5;
+
+/** Lists open steps, beginning with those that the user can complete. */
+export function OpenSteps({ jobId, open }: { jobId: string; open: readonly StepRecord[] }) {
+  const rank = ({ steps: [step] }: StepGroup): number => (step.question !== "" ? 0 : step.signals.length > 0 ? 1 : 2);
+  const groups = groupSteps(open).sort((a, b) => rank(a) - rank(b));
+  return (
+    <>
+      {groups.slice(0, rowsMax).map((group) => (
+        <OpenStep key={group.steps[0].name} jobId={jobId} group={group} />
+      ))}
+      {groups.length > rowsMax && (
+        <li className="open-step muted">The timeline has {count(groups.length - rowsMax, "more open step")}.</li>
+      )}
+    </>
+  );
+}
+
+function OpenStep({ jobId, group: { name, steps } }: { jobId: string; group: StepGroup }) {
+  const now = useNow();
+  const [step] = steps;
+  const { state } = statusOf(step);
+  const deadlineMs = deadlineOf(step);
+  return (
+    <li className={`open-step s-${state}`}>
+      <Icon name={state} className="tone" />
+      <div>
+        <p className="question">
+          <b>{name}</b>{" "}
+          {step.question
+            ? `asks: ${step.question}`
+            : `is ${steps.length > 1 ? `waiting for ${count(steps.length, "child job")}` : waitText(step, now)}`}
+        </p>
+        {deadlineMs && (
+          <time className="t-12 muted" title={bothZones(deadlineMs)}>
+            {kindOf(step) === "sleep" ? "Wakes up" : "Times out"} in {duration(deadlineMs - now)}
+          </time>
+        )}
+        {steps.slice(0, 3).map(({ childJobId }) => childJobId && <RelatedJob key={childJobId} id={childJobId} />)}
+      </div>
+      <WaitActions jobId={jobId} step={step} />
+    </li>
+  );
+}
+
+/** A signal with a misspelt name is a common reason why a job keeps waiting, so unread signals appear next to the waits. */
+export function UnreadSignals({ signals }: { signals: readonly UnreadSignal[] }) {
+  if (signals.length === 0) return null;
+  return (
+    <li className="open-step">
+      <Icon name="signal" className="muted" />
+      <details>
+        <summary>
+          {count(signals.length, "unread signal")}:{" "}
+          {[...new Set(signals.map(({ name }) => name))].slice(0, rowsMax).join(", ")}
+        </summary>
+        {signals.map(({ name, valueJson, sentAt }, i) => (
+          // biome-ignore lint/suspicious/noArrayIndexKey: signals have no ID, and these lines have no state
+          <p key={i} className="muted">
+            <b>{name}</b>, sent <Ago since={msOf(sentAt)} />: <code>{payloadText(valueJson)}</code>
+          </p>
+        ))}
+      </details>
+    </li>
+  );
+}

@@ -1,0 +1,134 @@
+// The buttons and dialogs with which a user answers a question, sends a signal, or retries a job from a step.
+import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { useState } from "react";
+import { answer, retryFrom, signal } from "../../api/step-calls.js";
+import { useAct } from "../../components/act.js";
+import { ActionButton } from "../../components/button.js";
+import { StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { JsonField, jsonError } from "../../components/json-field.js";
+import { count, exact } from "../../words/numbers.js";
+import { groupStatus, groupSteps, isOpen, repeatedSteps } from "../../words/steps.js";
+
+/** Shows the buttons that complete an open wait, and nothing for other steps. */
+export function WaitActions({ jobId, step }: { jobId: string; step: StepRecord }) {
+  const [dialog, setDialog] = useState<"signal" | "approve" | "reject">();
+  const onClose = (): void => setDialog(undefined);
+  if (!isOpen(step)) return null;
+  if (step.question !== "")
+    return (
+      <>
+        <ActionButton call={answer(jobId, step.name, false)} onClick={() => setDialog("reject")}>
+          Reject
+        </ActionButton>
+        <ActionButton call={answer(jobId, step.name, true)} kind="main" onClick={() => setDialog("approve")}>
+          Approve
+        </ActionButton>
+        {dialog && <AnswerDialog jobId={jobId} step={step} approved={dialog === "approve"} onClose={onClose} />}
+      </>
+    );
+  if (step.signals.length === 0) return null;
+  return (
+    <>
+      <ActionButton method={StepService.method.signalJob} icon="signal" onClick={() => setDialog("signal")}>
+        Send signal
+      </ActionButton>
+      {dialog && <SignalDialog jobId={jobId} initialName={step.signals[0]} onClose={onClose} />}
+    </>
+  );
+}
+
+interface JobDialogProps {
+  jobId: string;
+  onClose(): void;
+}
+
+export const answeredText = (approved: boolean): string =>
+  `${approved ? "Approved" : "Rejected"}. The job will continue with your answer`;
+
+function AnswerDialog({ jobId, step, approved, onClose }: JobDialogProps & { step: StepRecord; approved: boolean }) {
+  const act = useAct();
+  const [note, setNote] = useState("");
+  const call = answer(jobId, step.name, approved, note);
+  const verb = approved ? "Approve" : "Reject";
+  return (
+    <Dialog
+      title={`${verb} “${step.name}”`}
+      action={verb}
+      call={call}
+      onAct={() => act(call, { done: answeredText(approved) })}
+      onClose={onClose}
+    >
+      <p className="question">{step.question}</p>
+      <p className="muted">The job receives your answer and your note, and then continues.</p>
+      <TextField label="Note (optional)" value={note} onText={setNote} maxLength={4096} />
+    </Dialog>
+  );
+}
+
+export function SignalDialog({ jobId, initialName = "", onClose }: JobDialogProps & { initialName?: string }) {
+  const act = useAct();
+  const [name, setName] = useState(initialName);
+  const [value, setValue] = useState("true");
+  const fault = jsonError(value);
+  const call = signal(jobId, name, value);
+  const done = ({ step }: { step: string }): string =>
+    step === "" ? "Signal stored until the job waits for it" : `Signal delivered to the step “${step}”`;
+  return (
+    <Dialog
+      title="Send a signal"
+      action="Send signal"
+      blocked={name === "" ? "Enter the signal's name first" : fault}
+      call={call}
+      onAct={() => act(call, { done })}
+      onClose={onClose}
+    >
+      <p className="muted">If no step is waiting for this signal yet, Corvo keeps it until a step does.</p>
+      <TextField label="Name" value={name} onText={setName} maxLength={255} spellCheck={false} />
+      <JsonField label="Value (JSON)" rows={4} value={value} fault={fault} onText={setValue} />
+    </Dialog>
+  );
+}
+
+const listedMax = 12;
+
+/** Lists the steps that will run again before it retries the job. Without `from`, the job starts from the beginning. */
+export function RetryDialog({
+  jobId,
+  steps,
+  from,
+  onClose,
+}: JobDialogProps & { steps: readonly StepRecord[]; from?: StepRecord }) {
+  const act = useAct();
+  const repeated = from ? repeatedSteps(steps, from) : steps;
+  const groups = groupSteps(repeated);
+  const kept = steps.length - repeated.length;
+  const call = retryFrom(jobId, from?.name);
+  return (
+    <Dialog
+      title={from ? `Retry from “${from.name}”` : "Retry from the start"}
+      action="Retry job"
+      guarded
+      call={call}
+      onAct={() => act(call, { done: "Job queued to run" })}
+      onClose={onClose}
+    >
+      <p>
+        {count(repeated.length, "step")} will run again, including any side effects.{" "}
+        {kept > 0 && `${count(kept, "other step keeps its result", "other steps keep their results")}.`}
+      </p>
+      <ul className="repeated-steps" aria-label="Steps that will run again">
+        {groups.slice(0, listedMax).map(({ name, steps }) => (
+          <li key={steps[0].name}>
+            <StateMark
+              state={groupStatus(steps).state}
+              word={steps.length > 1 ? `${name} (${count(steps.length, "child job")})` : name}
+            />
+          </li>
+        ))}
+        {groups.length > listedMax && <li className="muted">and {exact(groups.length - listedMax)} more</li>}
+      </ul>
+    </Dialog>
+  );
+}

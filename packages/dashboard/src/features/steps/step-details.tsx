@@ -1,0 +1,104 @@
+// Everything that is recorded about the selected step or iteration, and the actions that apply to it.
+import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import { useEffect, useRef, useState } from "react";
+import { useNow } from "../../api/server-status.js";
+import { ActionButton, Button } from "../../components/button.js";
+import { StateMark } from "../../components/data.js";
+import { type Fact, FactList } from "../../components/fact-list.js";
+import { JobLink } from "../../components/job-link.js";
+import { JsonView } from "../../components/json-view.js";
+import { LongText } from "../../components/long-text.js";
+import { duration, exact, money } from "../../words/numbers.js";
+import { isFinished } from "../../words/states.js";
+import { deadlineOf, kindOf } from "../../words/steps.js";
+import { clock } from "../../words/time.js";
+import type { Row } from "./rows.js";
+import { RetryDialog, WaitActions } from "./step-actions.js";
+
+interface StepDetailsProps {
+  job: Job;
+  steps: readonly StepRecord[];
+  row: Row;
+  onClose(): void;
+}
+
+export function StepDetails({ job, steps, row, onClose }: StepDetailsProps) {
+  const { step, iteration, jobId, name, fromMs, toMs } = row;
+  const now = useNow();
+  const [isRetrying, setRetrying] = useState(false);
+  const panel = useRef<HTMLElement>(null);
+  useEffect(() => {
+    // On a phone the details are below the list, where they would go unnoticed after a tap.
+    if (panel.current!.parentElement!.matches(":focus-within, :hover"))
+      panel.current!.scrollIntoView({ block: "nearest" });
+  }, []);
+  const facts: Fact[] = [
+    ["Job", jobId !== job.id && <JobLink key="job" id={jobId} step={name} />],
+    ...(step ? stepFacts(step, now) : []),
+    ["Started", `${clock(fromMs, now)}${step ? `, attempt ${step.attempt}` : ""}`],
+    ["Duration", duration((toMs ?? now) - fromMs)],
+    ...usageFacts(step?.usage ?? iteration, step?.costEstimated),
+  ];
+  const documents = { Result: (step ?? iteration)?.resultJson, Checkpoint: iteration?.checkpointJson };
+  return (
+    <section ref={panel} className="step-details" aria-label={`Details of ${name}`}>
+      <div className="cap">
+        <h3>{name}</h3>
+        <StateMark {...row.status} chip />
+        <Button kind="quiet" icon="close" label="Close details" data-key="Escape" onClick={onClose} />
+      </div>
+      {step?.error && (
+        <p className="step-error">
+          <LongText text={step.error} />
+        </p>
+      )}
+      <FactList facts={facts} />
+      <div className="acts">
+        {step && <WaitActions jobId={jobId} step={step} />}
+        {step && jobId === job.id && isFinished(job.state) && (
+          <ActionButton method={JobService.method.retryJob} icon="retrying" onClick={() => setRetrying(true)}>
+            Retry from this step
+          </ActionButton>
+        )}
+      </div>
+      {Object.entries(documents).map(
+        ([title, text]) =>
+          text && (
+            <div key={title} className="step-document">
+              <h3>{title}</h3>
+              <JsonView text={text} name={`${jobId}-${title.toLowerCase()}`} />
+            </div>
+          ),
+      )}
+      {isRetrying && <RetryDialog jobId={jobId} steps={steps} from={step} onClose={() => setRetrying(false)} />}
+    </section>
+  );
+}
+
+function stepFacts(step: StepRecord, nowMs: number): Fact[] {
+  const deadlineMs = deadlineOf(step);
+  return [
+    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}`],
+    ["Child job", step.childJobId && <JobLink key="child" id={step.childJobId} />],
+    ["Question", step.question],
+    ["Waits for", [...step.signals, ...step.steps].join(", ")],
+    ["Deadline", deadlineMs && clock(deadlineMs, nowMs)],
+    ["Completed by", step.triggerName],
+    ["Answered by", step.actor],
+    ["Note", step.note],
+    ["Error reason", step.errorReason],
+    ["Reserved", step.reservedUsd > 0 && money(step.reservedUsd)],
+  ];
+}
+
+function usageFacts(usage: StepRecord["usage"] | Iteration, isEstimated = false): Fact[] {
+  if (usage === undefined) return [];
+  const { model, provider, inputTokens, outputTokens, costUsd } = usage;
+  return [
+    ["Model", model || provider],
+    ["Tokens", inputTokens + outputTokens > 0n && `${exact(inputTokens)} in, ${exact(outputTokens)} out`],
+    ["Cost", costUsd > 0 && `${money(costUsd)}${isEstimated ? ", estimated because a worker lost its lease" : ""}`],
+  ];
+}

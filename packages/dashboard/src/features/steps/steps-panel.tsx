@@ -1,0 +1,123 @@
+// The panel that shows what a job has done, as a timeline or a graph, next to the details of the selected step.
+import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useMemo, useState } from "react";
+import { Segments } from "../../components/form.js";
+import { Icon } from "../../components/icon.js";
+import { useQueryParameter } from "../../router/location.js";
+import { count, money } from "../../words/numbers.js";
+import { countsText, groupSteps, isFailed } from "../../words/steps.js";
+import { timelineOf } from "../../words/timeline.js";
+import { costOf, flatten, groupRows, iterationRows, type Row, stepKey } from "./rows.js";
+import { StepDetails } from "./step-details.js";
+import { StepGraph } from "./step-graph.js";
+import { StepTimeline } from "./step-timeline.js";
+import { useChildSteps } from "./use-steps.js";
+
+interface StepsPanelProps {
+  job: Job;
+  steps: readonly StepRecord[];
+  iterations?: readonly Iteration[];
+  /** The job's events, from which the timeline's first row shows when the job was on a worker. */
+  events?: readonly SubscribeEvent[];
+}
+
+const views = [
+  { value: "timeline", label: "Timeline" },
+  { value: "graph", label: "Graph" },
+];
+const filterFromRows = 12;
+
+export function StepsPanel(props: StepsPanelProps) {
+  const { job, steps, iterations = [] } = props;
+  const [view, setView] = useState("timeline");
+  const [filter, setFilter] = useState("");
+  const [linkedStep] = useQueryParameter("step");
+  const [selectedKey, setSelectedKey] = useState(() =>
+    stepKey(job.id, linkedStep || (job.state === JobState.DEAD && steps.findLast(isFailed)?.name) || ""),
+  );
+  const { groups, stepRows, segments, all, visible, isExpanded, expand } = useRows(props, selectedKey, filter);
+  const selected = all.find(({ key }) => key === selectedKey);
+  const isGraph = view === "graph" && steps.length > 0;
+  const select = (row: Row): void => {
+    if (row.step || row.iteration) setSelectedKey(row === selected ? "" : row.key);
+    else {
+      expand(row, isGraph || !isExpanded(row));
+      setView("timeline");
+    }
+  };
+  const title = steps.length > 0 ? "Steps" : "Iterations";
+  const summary = [
+    iterations.length > 0 && count(iterations.length, "iteration"),
+    steps.length > 0 && countsText(steps),
+    costOf(stepRows) > 0 && money(costOf(stepRows)),
+  ];
+  return (
+    <section className="steps-panel" aria-label={title}>
+      <div className="toolbar">
+        <h2>{title}</h2>
+        <span className="muted">{summary.filter(Boolean).join(" · ")}</span>
+        {!isGraph && (all.length > filterFromRows || filter !== "") && (
+          <label className="field">
+            <Icon name="search" small />
+            <input
+              type="search"
+              aria-label="Filter steps"
+              placeholder="Name or state"
+              value={filter}
+              onChange={(event) => setFilter(event.target.value)}
+            />
+          </label>
+        )}
+        {steps.length > 0 && <Segments label="View" value={view} choices={views} onChoose={setView} />}
+      </div>
+      <div className="steps-body">
+        {isGraph ? (
+          <StepGraph queue={job.queue} groups={groups} rows={stepRows} selected={selected} onSelect={select} />
+        ) : (
+          <StepTimeline
+            key={filter}
+            queue={job.queue}
+            segments={segments}
+            spans={all}
+            rows={visible}
+            selected={selected}
+            isExpanded={isExpanded}
+            onExpand={filter === "" ? expand : undefined}
+            onSelect={select}
+          />
+        )}
+        {selected && (
+          <StepDetails key={selected.key} job={job} steps={steps} row={selected} onClose={() => setSelectedKey("")} />
+        )}
+      </div>
+    </section>
+  );
+}
+
+/** Builds the rows, and loads the steps of the child jobs that the user expands. */
+function useRows({ job: { id }, steps, iterations, events }: StepsPanelProps, selectedKey: string, filter: string) {
+  const groups = useMemo(() => groupSteps(steps), [steps]);
+  // The group that contains the initially selected step starts expanded.
+  const [expanded, setExpanded] = useState(() =>
+    groupRows(id, groups, new Map()).filter((row) => row.children?.some(({ key }) => key === selectedKey)),
+  );
+  const childSteps = useChildSteps(useMemo(() => expanded.flatMap(({ step }) => step?.childJobId ?? []), [expanded]));
+  const segments = useMemo(() => timelineOf(events ?? []), [events]);
+  const rows = useMemo(() => {
+    // A retry can give a step a new child job.
+    const isExpanded = (row: Row): boolean =>
+      expanded.some(({ key, step }) => key === row.key && step?.childJobId === row.step?.childJobId);
+    const stepRows = groupRows(id, groups, childSteps);
+    const top = [...iterationRows(id, iterations ?? [], segments), ...stepRows];
+    const all = flatten(top, () => true);
+    const matches = ({ name, status }: Row): boolean =>
+      `${name} ${status.word}`.toLowerCase().includes(filter.toLowerCase());
+    return { stepRows, all, isExpanded, visible: filter === "" ? flatten(top, isExpanded) : all.filter(matches) };
+  }, [id, groups, childSteps, iterations, segments, expanded, filter]);
+  const expand = (row: Row, isOn: boolean): void =>
+    setExpanded(expanded.filter(({ key }) => key !== row.key).concat(isOn ? row : []));
+  return { ...rows, groups, segments, expand };
+}

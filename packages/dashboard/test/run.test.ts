@@ -1,0 +1,146 @@
+// What the page of a job with durable steps shows, and what a user can do there and in the inbox.
+import { beforeAll, expect, it } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
+import { expectAccessible, open } from "./browser.js";
+import { answer } from "./steps.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serveInRealTime();
+});
+
+/** Fetches the next job of a queue, and returns functions that act as its worker. */
+async function work(queue: string) {
+  const [{ job_id, fence }] = (
+    await server.rest.post("fetch/batch", { queues: [queue], count: 1, worker_id: "w", timeout: 600 })
+  ).json.jobs;
+  let [version, offset] = [0, 0];
+  const send = async (path: string, list: string, item: object) => {
+    const { json } = await server.rest.post(path, { [list]: [{ job_id, fence, ...item }] });
+    expect(json.error ?? json.results[0].error).toBeUndefined();
+    return json.results[0];
+  };
+  return {
+    id: job_id as string,
+    async record(writes: object[], suspend?: object) {
+      const steps = writes.map((write) => ({ ...write, after_version: version }));
+      ({ version } = await send("steps", "updates", { steps, suspend }));
+    },
+    async write(...entries: object[]) {
+      await send("output", "chunks", { offset, entries });
+      offset += entries.length;
+    },
+    ack: () => server.rpc.worker.ack({ jobId: job_id, fence: BigInt(fence) }),
+  };
+}
+
+const start = (queue: string) => server.rest.add(queue).then(() => work(queue));
+const stepsOf = async (id: string) => (await server.rest.get(`jobs/${id}/steps`)).json.steps;
+
+it("follows a run, says why it is waiting, and lets the user signal, answer and retry it", async () => {
+  const job = await start("order");
+  const { page, faults } = await open(`${server.url}/ui/jobs/${job.id}`);
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  const output = page.getByRole("log");
+  await job.write({ kind: "text", step: "draft", text: "First try", reset: true });
+  await output.getByText("First try").waitFor();
+  await job.write(
+    { kind: "text", step: "draft", text: "On ", reset: true },
+    { kind: "log", level: "warn", text: "slow model" },
+    { kind: "text", step: "draft", text: "crows" },
+  );
+  await output.getByText("On crows").waitFor();
+  expect(await output.getByText("First try").isVisible()).toBe(false);
+
+  await job.record([{ name: "draft", run: { result: "On crows" } }]);
+  await job.record(
+    [
+      { name: "payment", wait: { signals: ["paid"] } },
+      { name: "review", wait: { question: "Publish?" } },
+    ],
+    { steps: ["payment", "review"], count: 2 },
+  );
+  await page.getByRole("heading", { name: "This job is waiting for an answer" }).waitFor();
+  await button("draft").click();
+  await expectAccessible(page, { bothThemes: true });
+  await button("Approve").click();
+  await answer(page, "fine");
+  await page.getByRole("heading", { name: "This job is waiting for the signal “paid”." }).waitFor();
+  await button("Send signal").click();
+  await page.getByLabel("Value (JSON)").fill('{"usd": 5}');
+  await answer(page, "paid");
+  expect(await stepsOf(job.id)).toMatchObject([{}, { approved: true, note: "fine" }, { result: { usd: 5 } }]);
+
+  await button("All levels").click();
+  await page.getByRole("menuitem", { name: "Warnings and errors" }).click();
+  await expect.poll(() => output.locator("p").allTextContents()).toEqual(["slow model"]);
+
+  const resumed = await work("order");
+  await resumed.record([]);
+  await resumed.record([{ name: "publish", run: {} }]);
+  await resumed.ack();
+  await button("review").click();
+  await button("Retry from this step").click();
+  await expect
+    .poll(() => page.getByRole("dialog").getByRole("listitem").allTextContents())
+    .toEqual(["review", "publish"]);
+  await button("Retry job").click();
+  await expect
+    .poll(() => page.getByRole("list", { name: "Timeline" }).getByRole("button").allTextContents())
+    .toEqual(["draft", "payment"]);
+  expect(faults).toEqual([]);
+});
+
+it("leads from a child to its parent's step, and draws the children as one node, on a phone", async () => {
+  const parent = await start("article");
+  await parent.record([0, 1].map((i) => ({ name: `translate/${i}`, call: { job: { queue: "translate" } } })));
+  const child = await work("translate");
+  await child.record([{ name: "glossary", run: {} }]);
+  await child.ack();
+
+  const { page, faults } = await open(`${server.url}/ui/jobs/${child.id}`, { viewport: { width: 320, height: 800 } });
+  const pageWidth = () => page.evaluate(() => document.documentElement.scrollWidth);
+  await page.getByRole("link", { name: "translate/0" }).click();
+  await page.getByRole("region", { name: "Details of translate/0" }).waitFor();
+  await page.getByRole("button", { name: "Expand translate/0" }).click();
+  await page.getByRole("button", { name: "glossary" }).waitFor();
+  expect(await pageWidth()).toBe(320);
+  await page.getByRole("button", { name: "Graph" }).click();
+  await page.getByRole("button", { name: "translate 1 of 2 completed" }).waitFor();
+  expect(await pageWidth()).toBe(320);
+  await page.setViewportSize({ width: 320, height: 2400 });
+  await expectAccessible(page);
+  expect(faults).toEqual([]);
+});
+
+it("renders only the visible part of 10,000 steps", async () => {
+  const job = await start("long");
+  await job.record(Array.from({ length: 10_000 }, (_, i) => ({ name: `page-${i}`, run: {} })));
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}?step=page-9999`);
+  const rows = page.getByRole("list", { name: "Timeline" }).getByRole("listitem");
+  await rows.getByText("page-9999").waitFor();
+  expect(await rows.count()).toBeLessThan(100);
+  await page.getByLabel("Filter steps").fill("page-4321");
+  await expect.poll(() => rows.getByRole("button").allTextContents()).toEqual(["page-4321"]);
+});
+
+it("shows questions with their deadlines in the inbox, and never swaps the one that the user is reading", async () => {
+  const job = await start("refund");
+  const names = ["refund", "voucher"];
+  await job.record(
+    names.map((name) => ({ name, wait: { question: `Send a ${name}?`, timeout_ms: 9_000_000 } })),
+    { steps: names, count: 2 },
+  );
+  const { page, faults } = await open(`${server.url}/ui/inbox?job=${job.id}`);
+  await page.getByRole("link", { name: /Send a refund\?.*2h \d+m left/ }).waitFor();
+  await page.getByText(/times out in 2h/).waitFor();
+  await expectAccessible(page);
+  await server.rpc.job.approveJob({ jobId: job.id, step: "refund" });
+  await page.getByRole("button", { name: "Next" }).click();
+  await page.getByRole("heading", { name: "Send a voucher?" }).waitFor();
+  await page.getByRole("button", { name: "Reject" }).click();
+  await page.getByText("No jobs are waiting for approval").waitFor();
+  const [, voucher] = await stepsOf(job.id);
+  expect([voucher.name, voucher.trigger, voucher.approved]).toEqual(["voucher", "answer", undefined]);
+  expect(faults).toEqual([]);
+});
