@@ -1,7 +1,9 @@
 // The sample data of `corvo seed demo`, as a sequence of steps that each demonstrate one feature.
 
+import type { ApiRequest } from "../core/client.js";
 import type { Seeder } from "./seeder.js";
 
+type StepUpdate = NonNullable<ApiRequest<"writeSteps">["updates"]>[number];
 type Step = (seeder: Seeder, count: number) => Promise<readonly string[]>;
 
 const queues = ["emails.send", "reports.generate", "agents.research"];
@@ -343,6 +345,44 @@ const sequences: Step = async (seeder) => {
   return [...new Set(ids)];
 };
 
+/** Adds a job with durable steps, child jobs and output, and leaves it waiting for a signal. */
+const workflow: Step = async (seeder) => {
+  const id = await seeder.enqueue({ queue: "orders.fulfil", payload: { order: 1042 } });
+  const job = await seeder.fetch("orders.fulfil", 30);
+  if (job === undefined) return [id];
+  const lease = { job_id: job.id, fence: job.fence };
+  let version = 0;
+  const record = async (writes: StepUpdate["steps"] = [], suspend?: StepUpdate["suspend"]): Promise<void> => {
+    const steps = writes.map((write) => ({ ...write, after_version: version }));
+    const { results } = await seeder.call("writeSteps", { updates: [{ ...lease, steps, suspend }] });
+    version = results?.[0].version ?? 0;
+  };
+  const log = {
+    kind: "log",
+    level: "info",
+    step: "charge-card",
+    text: "Charging $89.90 to the card ending in 4242",
+  } as const;
+  await record([{ name: "reserve-stock", run: { result: { items: 3 }, duration_ms: 2 } }]);
+  await seeder.call("appendOutput", { chunks: [{ ...lease, entries: [log] }] });
+  await record([{ name: "charge-card", run: { result: { charge: "ch_81f2" }, duration_ms: 4 } }]);
+  const parcels = [0, 1, 2].map((parcel) => ({
+    name: `pack/${parcel}`,
+    call: { job: { queue: "orders.pack", payload: { parcel } } },
+  }));
+  await record(parcels);
+  for (const _ of parcels) {
+    const child = await seeder.fetch("orders.pack");
+    if (child) await seeder.ack(child, { result: { packed: true } });
+  }
+  // An empty update returns the version at which the children have finished.
+  await record();
+  await record([{ name: "delivery", wait: { signals: ["delivered"], timeout_ms: 3 * 86_400_000 } }], {
+    steps: ["delivery"],
+  });
+  return [id];
+};
+
 /** Gives some queues a concurrency limit, a rate limit or a pause. */
 const settings: Step = async (seeder) => {
   await seeder.call("setConcurrency", { name: "videos.encode", max: 2 });
@@ -366,6 +406,7 @@ export const steps: Readonly<Record<string, Step>> = {
   agent,
   guarded,
   family,
+  workflow,
   batch,
   active,
   retrying,
