@@ -1,9 +1,7 @@
 // The sample data of `corvo seed demo`, as a sequence of steps that each demonstrate one feature.
 
-import type { ApiRequest } from "../core/client.js";
 import type { Seeder } from "./seeder.js";
 
-type StepUpdate = NonNullable<ApiRequest<"writeSteps">["updates"]>[number];
 type Step = (seeder: Seeder, count: number) => Promise<readonly string[]>;
 
 const queues = ["emails.send", "reports.generate", "agents.research"];
@@ -352,7 +350,7 @@ const workflow: Step = async (seeder) => {
   if (job === undefined) return [id];
   const lease = { job_id: job.id, fence: job.fence };
   let version = 0;
-  const record = async (writes: StepUpdate["steps"] = [], suspend?: StepUpdate["suspend"]): Promise<void> => {
+  const record = async (writes: object[] = [], suspend?: object): Promise<void> => {
     const steps = writes.map((write) => ({ ...write, after_version: version }));
     const { results } = await seeder.call("writeSteps", { updates: [{ ...lease, steps, suspend }] });
     version = results?.[0].version ?? 0;

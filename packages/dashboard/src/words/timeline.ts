@@ -43,7 +43,9 @@ export function timelineOf(events: readonly SubscribeEvent[]): Segment[] {
     const atMs = Number(atNs / 1000n) / 1000;
     const last = segments.at(-1);
     if (type === "failed" && last?.kind === "run") last.ok = false;
-    if (kind === undefined) continue;
+    // A question and its answer interrupt neither an attempt nor a suspension.
+    const isAnswer = (type === "approved" || type === "rejected") && last !== undefined && last.kind !== "held";
+    if (kind === undefined || isAnswer || (type === "held" && last?.kind === "suspended")) continue;
     if (last !== undefined && last.toMs === undefined) {
       last.toMs = atMs;
       if (type === "reclaimed") last.ok = false;

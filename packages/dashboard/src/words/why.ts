@@ -51,7 +51,7 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.WAITS_FOR_JOBS:
       return `waiting for ${count(limit - current || BigInt(jobIds.length), "dependency", "dependencies")}`;
     case Code.WAITS_FOR_STEP:
-      return `step ${reason.name}: ${withLocalTimes(detail, nowMs)}`;
+      return detail === "its deadline" ? `sleeping for another ${left}` : `waiting for ${detail}`;
     case Code.DEPENDENCY_FAILED:
       return "blocked by a dependency that did not complete";
     case Code.FINISHED:
