@@ -71,8 +71,7 @@ it("follows a run, says why it is waiting, and lets the user signal, answer and 
   await answer(page, "paid");
   expect(await stepsOf(job.id)).toMatchObject([{}, { approved: true, note: "fine" }, { result: { usd: 5 } }]);
 
-  await button("All levels").click();
-  await page.getByRole("menuitem", { name: "Warnings and errors" }).click();
+  await page.getByLabel("Filter by level").selectOption("warn");
   await expect.poll(() => output.locator("p").allTextContents()).toEqual(["slow model"]);
 
   const resumed = await work("order");

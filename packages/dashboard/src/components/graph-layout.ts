@@ -1,23 +1,27 @@
 // Positions the nodes and edges of a graph. This file and dagre are only loaded when a page shows a graph.
 import { Graph, layout, type Point } from "@dagrejs/dagre";
 
-const nodeSize = { width: 208, height: 48 };
+type Edges = readonly (readonly [from: number, to: number])[];
 
 /** Lays a graph out from left to right if that fits into `widthMax` pixels, and otherwise in the narrower direction. */
-export function layOut(nodeCount: number, edges: readonly (readonly [number, number])[], widthMax: number) {
-  const across = inDirection("LR", nodeCount, edges);
+export function layOut(nodeCount: number, edges: Edges, widthMax: number) {
+  // Narrower nodes let two parallel branches fit on a phone.
+  const nodeWidth = widthMax < 464 ? 170 : 208;
+  const across = inDirection("LR", nodeCount, edges, nodeWidth);
   if (across.width <= widthMax) return across;
-  const down = inDirection("TB", nodeCount, edges);
+  const down = inDirection("TB", nodeCount, edges, nodeWidth);
   return down.width < across.width ? down : across;
 }
 
-function inDirection(rankdir: "LR" | "TB", nodeCount: number, edges: readonly (readonly [number, number])[]) {
+function inDirection(rankdir: "LR" | "TB", nodeCount: number, edges: Edges, nodeWidth: number) {
+  const nodeSize = { width: nodeWidth, height: 48 };
   const isAcross = rankdir === "LR";
   const graph = new Graph().setGraph({ rankdir, nodesep: 16, ranksep: isAcross ? 48 : 28, marginx: 16, marginy: 16 });
   const ids = Array.from({ length: nodeCount }, (_, index) => String(index));
   for (const id of ids) graph.setNode(id, { ...nodeSize });
   for (const [from, to] of edges) graph.setEdge(ids[from], ids[to], {});
-  layout(graph);
+  // Siblings keep their order, so that the picture matches the order for the keyboard and stays stable as it grows.
+  layout(graph, { disableOptimalOrderHeuristic: true });
   const [halfWidth, halfHeight] = [nodeSize.width / 2, nodeSize.height / 2];
   /** The middle of the side at which edges leave (1) or enter (-1) a node. */
   const port = ({ x, y }: Point, side: number): Point =>

@@ -27,7 +27,7 @@ export function timeScale(spans: readonly Span[], nowMs: number): TimeScale {
   const breaks = idle.filter(({ fromMs, toMs }) => toMs - fromMs > busyMs);
   const linearMs = totalMs - lengthOf(breaks);
   // All breaks have the same width, and together they take at most half of the scale.
-  const breakWidth = Math.max(1, linearMs) / Math.max(4, breaks.length);
+  const breakWidth = Math.max(1, linearMs) / Math.max(3, breaks.length);
   const width = Math.max(1e-3, linearMs + breaks.length * breakWidth);
   const position = (ms: number): number => {
     let offset = ms - startMs;

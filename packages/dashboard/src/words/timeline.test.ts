@@ -15,3 +15,13 @@ it("divides a job's life into waiting, running and back-off", () => {
     { kind: "run", fromMs: 20_000, attempt: 2, ok: true },
   ]);
 });
+
+it("continues an attempt or a suspension when a step's question is asked or answered", () => {
+  const types = ["started", "rejected", "suspended", "held", "approved", "resumed"];
+  const events = types.map((type, ms) => create(SubscribeEventSchema, { type, atNs: BigInt(ms * 1e6) }));
+  expect(timelineOf(events).map(({ kind, toMs }) => `${kind} ${toMs}`)).toEqual([
+    "run 2",
+    "suspended 5",
+    "wait undefined",
+  ]);
+});

@@ -1,4 +1,6 @@
 // The panel in which an operator approves or rejects a held job.
+
+import { useQuery } from "@connectrpc/connect-query";
 import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -70,7 +72,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
             <Icon name="left" />
             Inbox, {place} of {total}
           </Link>
-          <h2 id="ask" className="title">
+          <h2 id="ask" className="title question">
             {question?.question ?? title}
           </h2>
           <p className="answer">
@@ -109,15 +111,19 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
  * that an answer always applies to the question that the user has read.
  */
 function useQuestion(jobId: string, onLast: () => void) {
-  const explained = useLive(ExplainService.method.explainJob, { jobId });
+  const explained = useQuery(ExplainService.method.explainJob, { jobId }, { refetchInterval: 2000, staleTime: 0 });
   const found = useSteps(jobId, 2000);
   const records = (found.data ?? noSteps).steps;
   const [name, setName] = useState<string>();
   const question = records.find((step) => step.name === name);
   const following = records.find((step) => isOpenQuestion(step) && step !== question);
-  if (name === undefined && following && waitsOnlyForSteps(explained.data)) setName(following.name);
-  const next = (): void => (following ? setName(following.name) : onLast());
-  return { question, records, next, isLoading: !explained.isFetched || !found.isFetched };
+  // A cached explanation can be about an earlier hold of the same job.
+  const isLoading = !explained.isFetchedAfterMount || !found.isFetched;
+  const isAsking = waitsOnlyForSteps(explained.data);
+  if (name === undefined && following && isAsking && !isLoading) setName(following.name);
+  const hasOtherHold = explained.data?.state === "held" && !isAsking;
+  const next = (): void => (following || hasOtherHold ? setName(following?.name) : onLast());
+  return { question, records, next, isLoading };
 }
 
 function DecisionBar({ jobId, onDecided }: { jobId: string; onDecided(): void }) {

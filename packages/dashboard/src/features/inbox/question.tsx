@@ -20,14 +20,14 @@ export function QuestionContext({ job, step, steps }: { job: Job; step: StepReco
   const deadlineMs = deadlineOf(step);
   return (
     <>
-      <p className="ask">
-        The step <b>{step.name}</b> asked this question. The job continues whether you approve or reject.{" "}
+      <div className="ask">
         {deadlineMs && isOpen(step) && (
-          <b>
-            The question times out in {duration(deadlineMs - now)} ({clock(deadlineMs, now)}).
-          </b>
+          <p className="tone s-held">
+            This question times out in {duration(deadlineMs - now)} ({clock(deadlineMs, now)}).
+          </p>
         )}
-      </p>
+        <p className="muted">It comes from the step “{step.name}”. The job continues whether you approve or reject.</p>
+      </div>
       <StepsPanel job={job} steps={steps} />
       <Output job={job} />
       <section className="ask">

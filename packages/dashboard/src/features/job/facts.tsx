@@ -31,7 +31,8 @@ export function JobFacts({ job }: { job: Job }) {
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
     ...(job.flow ? flowRows(job.queue, job.flow) : []),
-    ["Attempts", attemptsText(job)],
+    // The server does not count an attempt while it is suspended.
+    ["Attempts", job.suspended ? job.attempt + 1 : attemptsText(job)],
     ["Time limit", job.timeLimitMs > 0n && `${duration(Number(job.timeLimitMs))} per attempt`],
     ["Retry backoff", backoff],
     ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],

@@ -101,6 +101,8 @@ function Summary({ job }: { job: Job }) {
 
 function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] }) {
   const attempts = attemptsOf(job, events);
+  // An attempt that resumes after a suspension has several rows.
+  const attemptCount = attempts.filter((_, i) => attempts[i - 1]?.outcome !== "suspended").length;
   const document = (title: string, text: string, empty: string): Tab => ({
     title,
     note: text === "" ? undefined : bytes(new Blob([text]).size),
@@ -128,7 +130,7 @@ function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] 
         <Tabs
           label="History"
           tabs={[
-            { title: "Attempts", note: attempts.length, content: () => <Attempts job={job} attempts={attempts} /> },
+            { title: "Attempts", note: attemptCount, content: () => <Attempts job={job} attempts={attempts} /> },
             { title: "Events", note: events.length, content: () => <Events events={events} /> },
             { title: "Related jobs", content: () => <Relations job={job} /> },
           ]}

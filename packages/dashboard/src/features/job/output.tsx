@@ -4,7 +4,6 @@ import { type OutputEntry, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { memo, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { describeError, isUnreachable } from "../../api/errors.js";
 import { Button } from "../../components/button.js";
-import { Choice } from "../../components/choice.js";
 import { StateMark } from "../../components/data.js";
 import { LongText } from "../../components/long-text.js";
 import { type OutputLine, outputLines, reachesLevel } from "../../words/output.js";
@@ -14,7 +13,7 @@ import { useOutput } from "./use-output.js";
 const levels = [
   { value: "debug", label: "All levels" },
   { value: "info", label: "Info and above" },
-  { value: "warn", label: "Warnings and errors" },
+  { value: "warn", label: "Warn and above" },
   { value: "error", label: "Errors" },
 ];
 const linesPerPage = 300;
@@ -50,7 +49,18 @@ export function Output({ job }: { job: Job }) {
             ))}
           </select>
         )}
-        <Choice label="Filter by level" value={level} choices={levels} onChoose={setLevel} />
+        <select
+          className="btn"
+          aria-label="Filter by level"
+          value={level}
+          onChange={(event) => setLevel(event.target.value)}
+        >
+          {levels.map(({ value, label }) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
       </div>
       {lines.length > 0 && (
         <Lines

@@ -1,6 +1,6 @@
 // The timeline of a job's steps, with one row and one bar for each. A job can have 10,000 steps, so only the rows near
 // the visible part of the list are rendered.
-import { type CSSProperties, useLayoutEffect, useMemo, useRef, useState } from "react";
+import { type CSSProperties, memo, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Icon } from "../../components/icon.js";
 import { duration, money } from "../../words/numbers.js";
@@ -21,20 +21,25 @@ interface StepTimelineProps extends RowControls {
   /** The periods of the job's own life. */
   segments: readonly Segment[];
   /** Everything that the scale must cover, including hidden rows, so that filtering does not move the bars. */
-  spans: readonly Span[];
+  spans: readonly Row[];
   rows: readonly Row[];
 }
 
-const rowsRendered = 60;
-const rowsAbove = 20;
+const rowsRendered = 48;
+const rowsAbove = 15;
+const heightOf = (rows: number): string => `calc(${rows} * var(--step-row))`;
 const percent = (share: number): string => `${(share * 100).toFixed(3)}%`;
 
 export function StepTimeline({ queue, segments, spans, rows, ...controls }: StepTimelineProps) {
-  const now = useNow();
+  const clockMs = useNow();
+  // A finished run does not need to be redrawn every second.
+  const isOngoing = useMemo(() => [...spans, ...segments].some(({ toMs }) => toMs === undefined), [spans, segments]);
+  const now = isOngoing ? clockMs : 0;
   const scale = useMemo(
     () => timeScale([...spans, ...segments.map((each) => ({ ...each, isWork: each.kind === "run" }))], now),
     [spans, segments, now],
   );
+  const hasCost = useMemo(() => spans.some(({ costUsd }) => costUsd > 0), [spans]);
   const scroller = useRef<HTMLDivElement>(null);
   const [topRow, setTopRow] = useState(0);
   const [initialShare] = useState(() => Math.max(0, rows.indexOf(controls.selected!) - 3) / (rows.length || 1));
@@ -43,7 +48,7 @@ export function StepTimeline({ queue, segments, spans, rows, ...controls }: Step
   }, [initialShare]);
   const first = Math.max(0, Math.min(topRow - rowsAbove, rows.length - rowsRendered));
   return (
-    <div className="step-timeline">
+    <div className={`step-timeline ${hasCost ? "" : "without-cost"}`}>
       <div className="step-head">
         <Axis scale={scale} />
         {segments.length > 0 && <JobRow queue={queue} segments={segments} scale={scale} now={now} />}
@@ -56,10 +61,10 @@ export function StepTimeline({ queue, segments, spans, rows, ...controls }: Step
         }
       >
         {rows.length === 0 && <p className="pad muted">No steps match this filter.</p>}
-        <ol aria-label="Timeline" style={{ "--rows": rows.length, "--first": first } as CSSProperties}>
+        <ol aria-label="Timeline" style={{ height: heightOf(rows.length), paddingTop: heightOf(first) }}>
           {rows.slice(first, first + rowsRendered).map((row, i) => (
             <li key={row.key} aria-posinset={first + i + 1} aria-setsize={rows.length}>
-              <StepRow row={row} scale={scale} now={now} {...controls} />
+              <CachedStepRow row={row} scale={scale} now={now} {...controls} />
             </li>
           ))}
         </ol>
@@ -154,8 +159,11 @@ function StepRow({
   const { name, status, step, costUsd, fromMs, toMs } = row;
   const isOn = isExpanded(row);
   return (
-    <div className={`step-row s-${status.state} ${row === selected ? "selected" : ""}`}>
-      <span className="step-name" style={{ paddingLeft: Math.min(row.depth, 6) * 16 }}>
+    <div
+      className={`step-row s-${status.state} ${row === selected ? "selected" : ""}`}
+      style={{ "--depth": Math.min(row.depth, 6) } as CSSProperties}
+    >
+      <span className="step-name">
         <Icon name={status.state} small className="tone" />
         <button
           type="button"
@@ -195,3 +203,6 @@ function StepRow({
     </div>
   );
 }
+
+/** Scrolling only renders the rows that come into view. */
+const CachedStepRow = memo(StepRow);

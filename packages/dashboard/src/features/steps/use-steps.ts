@@ -35,6 +35,7 @@ const stepsQuery = (jobId: string, everyMs: number | false) =>
       readChanges(jobId, client.getQueryData<JobSteps>(queryKey) ?? noSteps, signal),
     // The server cancels a finished job's open steps in portions, so they can still change.
     refetchInterval: ({ state }) => everyMs || (state.data?.steps.some(isOpen) && 2000),
+    gcTime: 0,
     structuralSharing: false,
   });
 
