@@ -1,5 +1,5 @@
 // Bundles what Node loads of the SDK. Hundreds of single modules take over ten megabytes more than the parts of them that are used.
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -41,3 +41,20 @@ await build({
 });
 for (const name of entries)
   writeFileSync(`${dist}/${name}.cjs`, `module.exports = require("./entries.cjs")["${name}"];\n`);
+
+// The entry for browsers. Generated code embeds its descriptors as base64, which gzip compresses badly. Embedding the same
+// bytes as plain strings makes a page's download about 13 KB smaller.
+const withPlainDescriptor = ({ path }) => ({
+  contents: readFileSync(path, "utf8").replace(
+    /\bfileDesc\("([^"]+)"/,
+    (_, base64) => `fileDesc(btoa(${JSON.stringify(atob(base64))})`,
+  ),
+});
+await build({
+  ...options,
+  platform: "browser",
+  target: "es2022",
+  entryPoints: { browser: `${dist}/web.js` },
+  external: ["@opentelemetry/api", "@bufbuild/*", "@connectrpc/*"],
+  plugins: [{ name: "plain descriptors", setup: ({ onLoad }) => onLoad({ filter: /_pb\.js$/ }, withPlainDescriptor) }],
+});

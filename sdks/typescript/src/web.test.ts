@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
@@ -59,8 +60,7 @@ test("a page may carry it: no module of Node, small", async () => {
   const root = fileURLToPath(new URL("../../..", import.meta.url));
   const { outputFiles, metafile } = await build({
     stdin: {
-      contents:
-        'import { connectWeb } from "./sdks/typescript/src/web.js"; globalThis.corvo = connectWeb({ url: location.origin });',
+      contents: 'import { connectWeb } from "@corvo/sdk/web"; export default connectWeb;',
       resolveDir: root,
     },
     bundle: true,
@@ -71,20 +71,20 @@ test("a page may carry it: no module of Node, small", async () => {
     format: "esm",
     target: "es2022",
     external: ["@opentelemetry/api"], // an optional peer dependency: only available if the page loads it
-    plugins: [
-      {
-        name: "generated sources",
-        setup: ({ onResolve }) =>
-          onResolve({ filter: /^@corvo\/gen\// }, ({ path }) => ({
-            path: `${root}gen/ts/src/${path.slice("@corvo/gen/".length, -3)}.ts`,
-          })),
-      },
-    ],
   });
   const text = outputFiles[0].text;
-  expect(Object.keys(metafile.inputs).filter((name) => /connect-node|src\/(worker|node)\.ts$/.test(name))).toEqual([]);
+  // The package's entry is itself a bundle, whose comments name the files that it contains.
+  const sources = Object.keys(metafile.inputs).join() + readFileSync(`${root}sdks/typescript/dist/browser.mjs`, "utf8");
+  expect(sources.match(/connect-node|dist\/(web\.js|worker\.js|node\.js|steps\/)/g)).toSatisfy(
+    (found: string[] | null) => found !== null && found.every((name) => name === "dist/web.js"),
+  );
   expect(text).not.toMatch(/["']node:/);
   const bytes = gzipSync(text).length;
   console.log(`the client for browsers: ${text.length} bytes, ${bytes} gzipped`);
   expect(bytes).toBeLessThan(100_000);
+  const bundled = await import(`data:text/javascript,${encodeURIComponent(text)}`);
+  const client = bundled.default({ url: server.url });
+  const { id } = await client.enqueue("web-bundled", 1);
+  await client.signal(id, "paid");
+  expect(await client.steps(id)).toMatchObject({ unreadSignals: [{ name: "paid", value: true }] });
 });
