@@ -177,9 +177,9 @@ test("output survives snapshots, a retry and a move, and is released with its jo
 test("a follower gets the rest of the output even if the job is deleted right after it has finished", () => {
   const run = new Run();
   const changed = vi.fn();
-  run.engine.watchOutput(run.id, { after: 1, changed });
+  run.engine.watchOutput(run.id, changed);
   run.write("a", "b");
   run.call(ack, run.claim);
   run.call(deleteJob, { jobId: run.jobId });
-  expect(entriesOf(changed.mock.lastCall![0])).toMatchObject([{ text: "b" }, { state: "completed" }]);
+  expect(entriesOf(changed.mock.lastCall![0](1))).toMatchObject([{ text: "b" }, { state: "completed" }]);
 });

@@ -30,7 +30,8 @@ export const outputService = (deps: RpcDeps): Handlers<typeof OutputService> => 
 
     async *readOutput({ jobId, after, follow }, context) {
       const call = callOf(context);
-      const reader = new OutputReader(deps, principalOf(call), { jobId, after: Number(after), follow }, context.signal);
+      const caller = { principal: principalOf(call), peer: call.peer };
+      const reader = new OutputReader(deps, caller, { jobId, after: Number(after), follow }, context.signal);
       call.addHeader("x-accel-buffering", "no"); // Otherwise nginx holds entries back until its buffer is full.
       const leave = deps.open.eventStreams.enter(call);
       try {

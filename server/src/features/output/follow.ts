@@ -2,7 +2,7 @@
 // which has only committed entries and numbers them like every other node. A reader can therefore resume anywhere.
 
 import { create } from "@bufbuild/protobuf";
-import type { JobOutput, OutputFollower, Reads } from "@corvo/engine";
+import type { FinalOutput, JobOutput, Reads } from "@corvo/engine";
 import { type OutputEntry, OutputEntrySchema, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { parseJobId, timestamp } from "@corvo/protocol";
 import { type RpcError, rejected } from "@corvo/transport";
@@ -26,28 +26,28 @@ export function noLeader(): RpcError {
 }
 
 /** One client's position in the output of one job. */
-export class OutputReader implements OutputFollower {
-  after: number;
+export class OutputReader {
+  private after: number;
   private readonly id;
   private readonly engine: Reads;
   private hasChanged = false;
-  private rest: JobOutput | undefined;
+  private final: FinalOutput | undefined;
   private stopWatching: (() => void) | undefined;
   private wake = (): void => {};
 
   /** Throws if the caller has a token for another job. `signal` stops the reader. */
   constructor(
     private readonly deps: RpcDeps,
-    private readonly who: Principal | undefined,
+    private readonly caller: { principal: Principal | undefined; peer: string },
     private readonly query: OutputQuery,
     private readonly signal: AbortSignal,
   ) {
-    checkTokenJob(who, query.jobId);
+    checkTokenJob(caller.principal, query.jobId);
     const id = parseJobId(query.jobId);
     if (id === undefined) throw jobNotFound(query.jobId.slice(0, 64));
     this.id = id;
     this.after = query.after;
-    this.engine = deps.replica.engine.reads(callerFrom(who));
+    this.engine = deps.replica.engine.reads(callerFrom(caller.principal));
     signal.addEventListener("abort", () => this.wake());
   }
 
@@ -57,6 +57,7 @@ export class OutputReader implements OutputFollower {
    */
   async *batches(): AsyncGenerator<OutputEntry[]> {
     try {
+      await this.nextTurn();
       let output = await this.lookUp();
       if (output === undefined) throw jobNotFound(this.query.jobId);
       if (output.pages.length === 0 && !output.isFinished) yield [];
@@ -64,8 +65,9 @@ export class OutputReader implements OutputFollower {
         yield* this.read(output);
         if (output.isFinished || !this.query.follow) return;
         yield* this.keepAliveUntilChanged();
+        await this.nextTurn();
         if (this.signal.aborted) return;
-        output = this.rest ?? (await this.lookUp());
+        output = this.final?.(this.after) ?? (await this.lookUp());
       }
       const at = timestamp(this.deps.nowMs());
       yield [create(OutputEntrySchema, { seq: BigInt(this.after + 1), kind: OutputKind.END, state: "deleted", at })];
@@ -74,9 +76,14 @@ export class OutputReader implements OutputFollower {
     }
   }
 
-  changed(rest: JobOutput | undefined): void {
+  /** One append can wake thousands of readers, so they take turns with each other and with other requests. */
+  private nextTurn(): Promise<void> {
+    return this.deps.readTurns.next(this.caller);
+  }
+
+  private changed(final: FinalOutput | undefined): void {
     this.hasChanged = true;
-    this.rest = rest;
+    this.final = final;
     this.wake();
   }
 
@@ -85,7 +92,7 @@ export class OutputReader implements OutputFollower {
     const { engine, id } = this;
     for (let attempt = 0; attempt < 5; attempt++) {
       this.hasChanged = false;
-      this.stopWatching ??= engine.watchOutput(id, this);
+      this.stopWatching ??= engine.watchOutput(id, (final) => this.changed(final));
       const seq = engine.finishedSeq(id);
       if (seq === undefined) return engine.liveOutput(id, this.after);
       const index = engine.appliedIndex;
@@ -99,11 +106,8 @@ export class OutputReader implements OutputFollower {
 
   private async *read({ pages }: JobOutput): AsyncGenerator<OutputEntry[]> {
     for (const page of pages) {
-      if (page.values.length > 0) {
-        await this.deps.archive.warm(page.values);
-        // Other requests get a turn even if the values were in memory.
-        await new Promise<void>((resolve) => this.deps.clock.soon(resolve));
-      }
+      if (page.values.length > 0) await this.deps.archive.warm(page.values);
+      await this.nextTurn();
       if (this.signal.aborted) return;
       yield this.advance(page.read());
     }
@@ -117,7 +121,7 @@ export class OutputReader implements OutputFollower {
       if (seq <= this.after) continue;
       if (seq > this.after + 1)
         batch.push(create(OutputEntrySchema, { seq: entry.seq - 1n, kind: OutputKind.GAP, at: entry.at }));
-      if (entry.kind !== OutputKind.LOG || this.who?.token?.logs !== false) batch.push(entry);
+      if (entry.kind !== OutputKind.LOG || this.caller.principal?.token?.logs !== false) batch.push(entry);
       this.after = seq;
     }
     return batch;

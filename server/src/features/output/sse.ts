@@ -79,11 +79,12 @@ export class OutputStreams {
     const shard = this.namespaces.shardOfCaller(who);
     const deps = this.shards[shard];
     const query = queryOf(req);
-    const leave = deps.open.eventStreams.enter({ principal: who, peer: peerOf(req) });
+    const caller = { principal: who, peer: peerOf(req) };
+    const leave = deps.open.eventStreams.enter(caller);
     const unwatch = deps.guard.watch(who, httpAccess(outputRoute), interrupt);
     try {
       if (shard !== 0) await this.catchUp(shard, signal);
-      for await (const entries of new OutputReader(deps, who, query, signal).batches()) {
+      for await (const entries of new OutputReader(deps, caller, query, signal).batches()) {
         if (signal.aborted) return;
         if (!res.headersSent) beginEventStream(res);
         if (!res.write(entries.map(eventOf).join("") || ":keepalive\n\n")) await once(res, "drain", { signal });

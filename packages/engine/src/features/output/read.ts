@@ -6,6 +6,7 @@ import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { OutputTailReader } from "@corvo/gen/corvo/internal/v1/output_fast.js";
 import { OutputBlockSchema } from "@corvo/gen/corvo/internal/v1/output_pb.js";
 import { type OutputEntry, OutputEntrySchema, ReadOutputResponseSchema } from "@corvo/gen/corvo/v1/output_pb.js";
+import { perCommand } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { archivedOwnedRecords, ownedRecords } from "../../core/owned-records.js";
 import { copyBytes, rangeOf, readValue, type ValueRange, ValueUnreadable } from "../../core/read-values.js";
@@ -37,7 +38,8 @@ export interface JobOutput {
 /** Returns an unfinished job's entries whose number is above `after`, or undefined if there is no such job. */
 export function liveOutput(s: State, tenant: Tenant, id: ParsedId, after: number): JobOutput | undefined {
   const row = findSeq40(s, tenant, id.createdMs, id.seq40);
-  return row < 0 ? undefined : outputOfRow(s, row, after);
+  if (row < 0) return undefined;
+  return outputOf(s, { seq: s.jobs.seq(row), createdMs: id.createdMs }, (table) => recordsOf(s, table, row), after);
 }
 
 /** Works like `liveOutput` for an archive record. The caller must have checked that the tenant may see it. */
@@ -47,36 +49,42 @@ export function archivedOutput(s: State, _tenant: Tenant, record: Uint8Array, af
   return outputOf(s, { seq, createdMs }, (table) => archivedOwnedRecords(table, job).map(copyBytes), after, job);
 }
 
-/** Someone who follows a job's output. */
-export interface OutputFollower {
-  /** The number of the last entry that the follower has. */
-  readonly after: number;
-  /**
-   * Is called in the middle of a log entry, so it must not use the engine. If the job has finished, it gets the rest of
-   * the output, because retention may delete the job before the follower could look it up.
-   */
-  changed(rest: JobOutput | undefined): void;
-}
+/** Returns a finished job's entries whose number is above `after`. */
+export type FinalOutput = (after: number) => JobOutput;
 
-/** Tells a follower when an unfinished job gets output, finishes or is deleted, until the returned function is called. */
+/** All followers of a job share one copy of its final output. The key is the job's sequence number. */
+const finalOutputs = perCommand(() => new Map<number, FinalOutput>());
+
+/**
+ * Calls `changed` when an unfinished job gets output, finishes or is deleted, until the returned function is called. The call
+ * comes in the middle of a log entry, so it must not use the engine. If the job has finished, `changed` gets its output,
+ * because retention may delete the job before the follower could look it up.
+ */
 export function watchOutput(
   s: State,
   tenant: Tenant,
   id: ParsedId,
-  follower: OutputFollower,
+  changed: (final: FinalOutput | undefined) => void,
 ): (() => void) | undefined {
   const found = findSeq40(s, tenant, id.createdMs, id.seq40);
   if (found < 0) return undefined;
-  return s.watchJob(s.jobs.seq(found), (row, state) => {
-    if (state === 0 || !canAccess(tenant, s.queueOfJob(row))) return follower.changed(undefined);
-    const ending = { state, endedMs: s.logTimeMs, attempt: s.jobs.attempt(row) };
-    follower.changed(outputOfRow(s, row, follower.after, ending));
+  const seq = s.jobs.seq(found);
+  return s.watchJob(seq, (row, state) => {
+    if (state === 0 || !canAccess(tenant, s.queueOfJob(row))) return changed(undefined);
+    if (!finalOutputs(s).has(seq)) finalOutputs(s).set(seq, copyOutput(s, row, state));
+    changed(finalOutputs(s).get(seq));
   });
 }
 
-function outputOfRow(s: State, row: number, after: number, ending?: Ending): JobOutput {
+function copyOutput(s: State, row: number, state: number): FinalOutput {
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
-  return outputOf(s, job, (table) => ownedRecords(s, table, row).map(({ bytes }) => bytes), after, ending);
+  const ending = { state, endedMs: s.logTimeMs, attempt: s.jobs.attempt(row) };
+  const records = new Map([tails, blocks].map((table) => [table.kind, recordsOf(s, table, row)]));
+  return (after) => outputOf(s, job, ({ kind }) => records.get(kind)!, after, ending);
+}
+
+function recordsOf(s: State, table: AnyTable, row: number): Uint8Array[] {
+  return ownedRecords(s, table, row).map(({ bytes }) => bytes);
 }
 
 function outputOf(
