@@ -1,4 +1,5 @@
 import { create, type DescField, type DescMessage, type DescMethod, ScalarType, toBinary } from "@bufbuild/protobuf";
+import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { methodPath, Names, namesOf, restExtensions } from "@corvo/transport";
 import { beforeAll, expect, it } from "vitest";
 import { scaled } from "../../tools/scale.js";
@@ -36,6 +37,11 @@ async function active(more: Init = {}): Promise<{ jobId: string }> {
   return { jobId: (await rest.take((await pending(more)).queue, 60)).job_id };
 }
 
+async function lease(): Promise<Init> {
+  const { job_id, fence } = await rest.take((await pending()).queue, 60);
+  return { jobId: job_id, fence: BigInt(fence) };
+}
+
 async function inState(verb: string): Promise<Init> {
   const { jobId } = await pending();
   await rest.post(`jobs/${jobId}/${verb}`);
@@ -69,6 +75,9 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   Fail: active,
   Release: active,
   Heartbeat: async () => ({ jobs: { [(await active()).jobId]: {} }, worker: { workerId: fresh() } }),
+  AppendOutput: async () => ({ chunks: [{ ...(await lease()), entries: [{ kind: OutputKind.TEXT }] }] }),
+  WriteSteps: async () => ({ updates: [{ ...(await lease()), steps: [{ name: "step" }] }] }),
+  SignalJob: async () => ({ ...(await active()), name: "paid" }),
   Fetch: worker,
   FetchBatch: worker,
   ImportJobs: () => ({ data: Buffer.from("{}") }),

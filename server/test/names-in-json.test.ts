@@ -3,14 +3,16 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { accesses, fieldsThatName } from "./all-methods.js";
 import { callAny, type Outcome, type TransportName, targetOf, transports } from "./call-any.js";
-import type { TestServer } from "./harness.js";
+import { serve, type TestServer } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
 import { layouts } from "./tenant-layouts.js";
 
 const password = "the password of the walk";
 
-/** Methods whose requests contain names in JSON text. */
-const withJson = accesses.filter(({ method, action }) => action !== "read" && fieldsThatName(method.input, Names.json));
+/** Methods whose requests contain names in JSON text. `WriteSteps` accepts no such names, which has its own test. */
+const withJson = accesses.filter(
+  ({ method, action }) => action !== "read" && method.name !== "WriteSteps" && fieldsThatName(method.input, Names.json),
+);
 
 const ofSchedules = ["PutSchedule", "DeclareSchedules"];
 
@@ -18,6 +20,17 @@ const ofSchedules = ["PutSchedule", "DeclareSchedules"];
 const cases = layouts.flatMap((layout) =>
   scaled<readonly TransportName[]>(["connect", "rest"], transports).map((transport) => ({ layout, transport })),
 );
+
+it("a step's child cannot have a chain or dependencies in JSON text", async () => {
+  const { rest } = await serve(withoutSearch);
+  await rest.add("parent");
+  const { job_id, fence } = await rest.take("parent");
+  for (const chain_config of [{ steps: [{ queue: "own" }, { queue: "acme::mail" }] }, { depends_on: [job_id] }]) {
+    const steps = [{ name: "child", call: { job: { queue: "own", chain_config } } }];
+    const { json } = await rest.post("steps", { updates: [{ job_id, fence, steps }] });
+    expect(json).toMatchObject({ results: [{ error: { field: expect.stringMatching(/chain|depends_on/) } }] });
+  }
+});
 
 describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({ layout, transport }) => {
   const methods = withJson.filter(

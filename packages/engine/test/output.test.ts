@@ -112,12 +112,7 @@ test("heartbeats add progress that has changed, and streamed text", () => {
   report({ progressJson: '{"n":2}' });
   expect(run.lines()).toEqual(['1 {"n":1}', "2 a reset", "3 b", '4 {"n":2}']);
   report({ streamDelta: "€".repeat(30_000) });
-  expect(
-    run
-      .entries(4)
-      .slice(-2)
-      .map(({ text }) => text.length),
-  ).toEqual([21_845, 8155]);
+  expect(run.entries(4).at(-1)!.text).toBe("€".repeat(21_845));
 });
 
 test("a job without output stores none, and a retry continues after its end", () => {

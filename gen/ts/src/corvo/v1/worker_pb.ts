@@ -2994,8 +2994,8 @@ export type HeartbeatJobUpdate = Message<"corvo.v1.HeartbeatJobUpdate"> & {
   usage?: UsageReport | undefined;
 
   /**
-   * Text to append to the job's output, such as a model's tokens. A resent heartbeat appends it again, so prefer
-   * `AppendOutput`, which is safe to retry.
+   * Text to append to the job's output, such as a model's tokens. It is truncated to 64 KiB. A resent heartbeat appends
+   * it again, so prefer `AppendOutput`, which is safe to retry.
    *
    * @generated from field: string stream_delta = 4;
    */

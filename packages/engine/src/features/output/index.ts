@@ -33,11 +33,9 @@ export const output = defineFeature({
     },
     textStreamed(s, row, text) {
       const writer = new OutputWriter(s, row);
-      for (let start = 0, end = 0; start < text.length; start = end) {
-        end = Math.max(start + 1, cutText(text, start, text.length, limits.outputEntryBytesMax));
-        writer.add({ kind: OutputKind.TEXT, text: text.subarray(start, end), reset: writer.isNewLease });
-        writer.receive(0);
-      }
+      const end = cutText(text, 0, text.length, limits.outputEntryBytesMax);
+      writer.add({ kind: OutputKind.TEXT, text: text.subarray(0, end), reset: writer.isNewLease });
+      writer.receive(0);
       writer.save();
     },
     // The tail becomes part of the job's archive record, which `GetJob` and the search index read.
