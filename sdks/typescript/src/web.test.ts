@@ -75,8 +75,8 @@ test("a page may carry it: no module of Node, small", async () => {
   const text = outputFiles[0].text;
   // The package's entry is itself a bundle, whose comments name the files that it contains.
   const sources = Object.keys(metafile.inputs).join() + readFileSync(`${root}sdks/typescript/dist/browser.mjs`, "utf8");
-  expect(sources.match(/connect-node|dist\/(web\.js|worker\.js|node\.js|steps\/)/g)).toSatisfy(
-    (found: string[] | null) => found !== null && found.every((name) => name === "dist/web.js"),
+  expect(new Set(sources.match(/connect-node|dist\/(web\.js|worker\.js|node\.js|steps\/)/g))).toEqual(
+    new Set(["dist/web.js"]),
   );
   expect(text).not.toMatch(/["']node:/);
   const bytes = gzipSync(text).length;
