@@ -47,15 +47,15 @@
     - job: { id: $job.id }
       gives: { state: held, holdReason: send it? }
 
-- name: "the agent status {status} is refused for other jobs"
-  each: [{ status: continue }, { status: hold }]
+- name: "the agent status {status} works for any job"
+  each: [{ status: continue, state: pending }, { status: hold, state: held }]
   steps:
     - make: { queue: =q, is: active }
       as: job
     - ack: { id: $job.id, fence: $job.fence, agentStatus: $status }
-      fails: WRONG_STATE|INVALID_ARGUMENT|INVALID_VALUE
+      gives: { state: $state }
     - job: { id: $job.id }
-      gives: { state: active }
+      gives: { state: $state }
 
 - name: a policy holds agent jobs of its queue that want to go on
   steps:
