@@ -7,6 +7,7 @@ import { oursRows } from "./rows-ours.js";
 import { outputRows } from "./rows-output.js";
 import { producerRows } from "./rows-producer.js";
 import { queueRows } from "./rows-queues.js";
+import { stepRows } from "./rows-steps.js";
 import { clockRows, systemRows } from "./rows-system.js";
 import { workerRows } from "./rows-worker.js";
 
@@ -19,5 +20,5 @@ export const sections: readonly { title: string; rows: readonly Row[] }[] = [
   { title: "System and cluster", rows: systemRows },
   { title: "Budgets, policies, webhooks", rows: moneyRows },
   { title: "Keys, roles, namespaces, audit", rows: [...authRows, ...orgRows] },
-  { title: "Beyond Corvo v0.3", rows: [...oursRows, ...clockRows] },
+  { title: "Beyond Corvo v0.3", rows: [...oursRows, ...stepRows, ...clockRows] },
 ];

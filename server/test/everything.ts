@@ -53,7 +53,13 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
   jobs.cancelled = await rest.add("mail");
   await post(`jobs/${jobs.cancelled}/cancel`);
   jobs.active = await rest.add("work", { payload: { long: "x".repeat(5000) } });
-  await rest.take("work", 3600);
+  const { fence } = await rest.take("work", 3600);
+  const steps = [
+    { name: "large", run: { result: "x".repeat(5000) } },
+    { name: "paid", wait: { signals: ["paid"] } },
+  ];
+  await post("steps", { updates: [{ job_id: jobs.active, fence, steps }] });
+  await post("signals", { job_id: jobs.active, name: "unread" });
   jobs.held = await rest.add("work");
   await post(`jobs/${jobs.held}/hold`);
   jobs.scheduled = await rest.add("work", { scheduled_at: new Date(Date.now() + 400 * 24 * hour).toISOString() });
@@ -151,6 +157,8 @@ export async function readEverything(rest: Rest, jobs: Record<string, string>): 
     for (const part of ["", "/children", "/dependencies", "/iterations"])
       all[`${name}${part}`] = await done(rest, "GET", `jobs/${id}${part}`);
     all[`${name}/output`] = (await rest.get(`jobs/${id}/output?follow=false`)).text;
+    // A restore invalidates the cursor.
+    all[`${name}/steps`] = { ...(await done(rest, "GET", `jobs/${id}/steps`)), cursor: undefined };
   }
   all.search = await done(rest, "POST", "jobs/search", { limit: 100, sort: "created_at" });
   return steady(all);

@@ -45,6 +45,7 @@ const ended = {
 };
 const eachJob = (properties) => ({ properties: { jobs: { items: { properties } } } });
 
+const noText = { enum: ["", null] };
 const zero = { enum: [0, "0", null] };
 const hasMode = (...modes) => ({ type: "object", properties: { mode: { enum: modes } }, required: ["mode"] });
 const flowWithMode = (...modes) => ({
@@ -132,7 +133,13 @@ export const relations = {
     { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
   PreviewBulkRequest: [{ properties: { filter: bulkFilter } }],
+  RetryJobRequest: [when("from_start", true, { properties: { from_step: noText } })],
+  SignalJobRequest: [
+    { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },
+    implies(given("job_id"), { properties: every("queue unique_key", noText) }),
+  ],
   RejectJobRequest: [
+    when("revise", true, { properties: { step: noText } }),
     // Unlike other fields, a payload counts as given even if it is `null`.
     implies({ required: ["payload"] }, revises),
     whenGiven("checkpoint", revises),

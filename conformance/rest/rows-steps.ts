@@ -1,0 +1,67 @@
+// The routes for durable steps and signals. What steps do over time is checked by conformance/sdks/cases/steps.yaml.
+import { aDeadJob, aFetchedJob, aJob, ghost } from "./given.js";
+import type { Row, World } from "./row.js";
+import { listWith, time } from "./shape.js";
+
+const steps = [{ name: "paid", wait: { signals: ["paid"] } }];
+
+const aWaitingJob = async (world: World) => {
+  const job = await aFetchedJob(world);
+  await world.rest.post("steps", { updates: [{ job_id: job.id, fence: job.fence, steps }] });
+  return job;
+};
+
+const update = { job_id: "{id}", fence: "{fence}", steps };
+const signal = { job_id: "{id}", name: "paid", value: { cents: 500 } };
+
+export const stepRows: Row[] = [
+  {
+    method: "POST",
+    path: "/steps",
+    cases: [
+      {
+        what: "a wait and a suspension",
+        given: aFetchedJob,
+        body: { updates: [{ ...update, suspend: { steps: ["paid"] } }] },
+        status: 200,
+        answers: { results: listWith({ state: "scheduled", version: 1 }) },
+      },
+      {
+        what: "a lost lease",
+        given: aJob,
+        body: { updates: [{ ...update, fence: 1 }] },
+        status: 200,
+        answers: { results: listWith({ error: { reason: "WRONG_STATE" } }) },
+      },
+      { what: "no updates", body: {}, status: 400, error: /"updates" is required/ },
+    ],
+  },
+  {
+    method: "GET",
+    path: "/jobs/{id}/steps",
+    cases: [
+      {
+        what: "an open wait",
+        given: aWaitingJob,
+        status: 200,
+        answers: { steps: listWith({ name: "paid", kind: "wait", state: "open", deadline: time }) },
+      },
+      { what: "an unknown job", at: `/jobs/${ghost}/steps`, status: 404, code: "NOT_FOUND" },
+    ],
+  },
+  {
+    method: "POST",
+    path: "/signals",
+    cases: [
+      {
+        what: "a waiting job",
+        given: aWaitingJob,
+        body: signal,
+        status: 200,
+        answers: { job_id: "{id}", step: "paid" },
+      },
+      { what: "a finished job", given: aDeadJob, body: signal, status: 400, error: /has finished/ },
+      { what: "no job", body: { name: "paid" }, status: 400, error: /Identify the job/ },
+    ],
+  },
+];

@@ -1,0 +1,232 @@
+// Durable steps at their limits, and in random combination with everything else that can happen to a job. The transcripts
+// `steps-*.txt` show the rules one by one.
+
+import { fromBinary } from "@bufbuild/protobuf";
+import { commandTable } from "@corvo/gen/corvo/commands.js";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
+import { SignalJobRequestSchema, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import {
+  encodeAckBatchRequest,
+  encodeEnqueueBatchRequest,
+  encodeFetchBatchRequest,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { formatJobId, limits, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { forEachSeed } from "../../../tools/seeded.js";
+import { encode } from "../src/core/tables/bytes.js";
+import { JobState, joinedResponses } from "../src/index.js";
+import { Dice } from "./dice.js";
+import { Commands } from "./fuzz.js";
+import { Bench, type CommandGiven } from "./kit.js";
+import { listSteps, parseWrite } from "./transcript-steps.js";
+
+type Lease = { jobId: string; fence: bigint };
+
+const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
+const json = (bytes: number): string => "1".repeat(bytes);
+
+function commandOf<T>(verb: Verb, write: (w: Writer, init: T) => void, init: T): CommandGiven {
+  const w = new Writer();
+  write(w, init);
+  return { verb, body: w.copy() };
+}
+
+const writeCommand = (updates: StepUpdateInit[]) => commandOf(Verb.WRITE_STEPS, encodeWriteStepsRequest, { updates });
+const signalCommand = (jobId: string, name: string, valueJson = ""): CommandGiven => ({
+  verb: Verb.SIGNAL,
+  body: encode(SignalJobRequestSchema, { jobId, name, valueJson }),
+});
+
+class StepBench extends Bench {
+  fetch(queue: string, count = 1): Lease[] {
+    const { bytes } = this.apply(commandOf(Verb.FETCH_BATCH, encodeFetchBatchRequest, { queues: [queue], count }));
+    return fromBinary(FetchBatchResponseSchema, bytes!).jobs.map(({ jobId, fence }) => ({ jobId, fence }));
+  }
+
+  start(count = 1): Lease[] {
+    this.apply(
+      commandOf(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: times(count, () => ({ queue: "q" })) }),
+    );
+    return this.fetch("q", count);
+  }
+
+  write(lease: Lease, words: string[], more: StepUpdateInit = {}) {
+    const { bytes } = this.apply(writeCommand([{ ...lease, steps: words.map(parseWrite), ...more }]));
+    return fromBinary(WriteStepsResponseSchema, bytes!).results[0];
+  }
+
+  ack(leases: Lease[], resultJson = ""): void {
+    const items = leases.map((lease) => ({ ...lease, resultJson }));
+    this.apply(commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items }));
+  }
+
+  allSteps(jobId: string) {
+    const pages = [listSteps(this, jobId)!];
+    while (pages.at(-1)!.hasMore) pages.push(listSteps(this, jobId, pages.at(-1)!.cursor)!);
+    return pages.flatMap(({ steps }) => steps);
+  }
+}
+
+test("a job with the most children wakes when the last one finishes, and its steps come in pages", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const names = times(limits.stepsMax, (i) => `c${i}`);
+  bench.write(
+    job,
+    names.map((name) => `call:${name}:child`),
+  );
+  expect(bench.write(job, ["run:extra:1"]).error?.message).toMatch(/^Step "extra": a job can have at most 10000/);
+  bench.write(job, [], { suspend: { steps: names, count: names.length } });
+  bench.ack(bench.fetch("child", names.length - 1), "7");
+  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.scheduled, suspended: true, stepCount: names.length });
+  bench.ack(bench.fetch("child"), "7");
+  expect(bench.job(job.jobId)).toMatchObject({ state: JobState.pending, suspended: false });
+  expect(bench.allSteps(job.jobId).map(({ name, resultJson }) => name + resultJson)).toEqual(
+    names.map((name) => `${name}7`),
+  );
+});
+
+test("the children of a finished parent are cancelled in portions", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  bench.write(
+    job,
+    times(2500, (i) => `call:c${i}:child`),
+  );
+  bench.ack([job]);
+  for (const left of [1500, 500, 0]) {
+    expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(left);
+    bench.apply({ verb: Verb.TICK });
+  }
+  expect(bench.engine.nextTimerMs()).toBe(Infinity);
+});
+
+test("steps, signals and the results of children share one size limit, and large ones stay on disk", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  const memory = bench.engine.stateBytes;
+  expect(bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child"]).hasMore).toBe(true);
+  expect(bench.engine.stateBytes - memory).toBeLessThan(limits.stepsBytesMax / 2);
+  expect(bench.write(job, [`run:extra:${large}`]).error?.reason).toBe("TOO_LARGE");
+  expect(bench.apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("QUOTA_EXCEEDED");
+  bench.ack(bench.fetch("child"), large);
+  bench.ack([job]);
+  const outcomes = bench.allSteps(job.jobId).map(({ resultJson, errorReason }) => errorReason || resultJson === large);
+  expect(outcomes).toEqual([...times(31, () => true), "TOO_LARGE"]);
+});
+
+test("a signal that wakes a job is accepted even if the job or the memory has no room for unread ones", () => {
+  const bench = new StepBench();
+  const [job, other] = bench.start(2);
+  bench.write(job, ["wait:w:go"]);
+  const answers = bench.applyAll(times(limits.unreadSignalsMax + 1, () => signalCommand(job.jobId, "noise")));
+  expect(answers.flatMap(({ refusal }) => refusal?.reason ?? [])).toEqual(["QUOTA_EXCEEDED"]);
+  bench.freeMemoryBytes = -1_000_000;
+  expect(bench.apply(signalCommand(other.jobId, "noise")).refusal?.reason).toBe("MEMORY_FULL");
+  expect(bench.write(job, ["run:a:1"]).error).toMatchObject({ reason: "MEMORY_FULL", retryAfterMs: 1000 });
+  expect(bench.write(job, ["wait:w:go"], { suspend: { steps: ["w"] } }).state).toBe("scheduled");
+  bench.apply(signalCommand(job.jobId, "go"));
+  expect(bench.job(job.jobId)?.state).toBe(JobState.pending);
+});
+
+test("a request that is too much work for one command continues in another", () => {
+  const bench = new StepBench();
+  const steps = times(30, (i) => parseWrite(`run:r${i}:${json(200_000)}`));
+  const jobs = bench.start(4);
+  const first = bench.apply(writeCommand(jobs.map((job) => ({ ...job, steps }))));
+  expect(jobs.map(({ jobId }) => bench.job(jobId)?.stepCount)).toEqual([30, 30, 30, 0]);
+  const joined = joinedResponses(Verb.WRITE_STEPS, [first.bytes!, bench.apply(first.rest!).bytes!]);
+  expect(fromBinary(WriteStepsResponseSchema, joined).results.map(({ state }) => state)).toEqual(
+    times(4, () => "active"),
+  );
+  expect(bench.job(jobs[3].jobId)?.stepCount).toBe(30);
+});
+
+test.each([[[]], [["run:a:1"]]])(
+  "a cursor from after a backup with the steps %j is invalid after a restore",
+  async (before) => {
+    const bench = new StepBench();
+    const [job] = bench.start();
+    bench.write(job, before);
+    const backup = await bench.restored();
+    const { cursor } = bench.write(job, ["run:b:1"]);
+    expect(listSteps(bench, job.jobId, cursor)).toMatchObject({ restarted: false, steps: [] });
+    bench.engine = backup;
+    backup.restoredFromBackup(1000);
+    bench.write(job, ["run:b:2"]);
+    expect(listSteps(bench, job.jobId, cursor)?.restarted).toBe(true);
+  },
+);
+
+test("a suspended job with three small results takes less than 2 KB", () => {
+  const bench = new StepBench();
+  const steps = ["run:reserve:12345", "run:charge:12345", "run:ship:12345", "sleep:pause:1000"].map(parseWrite);
+  const suspend = (count: number) =>
+    bench.apply(writeCommand(bench.start(count).map((job) => ({ ...job, steps, suspend: { steps: ["pause"] } }))));
+  suspend(1);
+  const before = bench.engine.stateBytes;
+  for (let i = 0; i < 10; i++) suspend(1000);
+  
+  expect(bench.engine.queues()[0].scheduled).toBe(10_001);
+  expect((bench.engine.stateBytes - before) / 10_000).toBeLessThan(2000);
+});
+
+function randomUpdate(dice: Dice, lease: Lease): StepUpdateInit {
+  const name = (): string => dice.one([..."uvwxyz"]);
+  const words = times(dice.below(4), () =>
+    dice.one([
+      `run:r${name()}:${json(dice.one([1, 2000]))}`,
+      `failed:r${name()}`,
+      `wait:w${name()}:${name()},${name()}:${dice.below(9000)}`,
+      `ask:q${name()}:${name()}:${dice.below(9000)}`,
+      `${dice.one(["call", "call", "detach"])}:c${name()}:${dice.one([..."abcd"])}${dice.one(["", ":mixed"])}`,
+    ]),
+  );
+  if (words.length > 0 && dice.chance(30)) words.push(`first:f${name()}:${words[0].split(":")[1]}:${name()}`);
+  const steps = words.map((word) => ({ ...parseWrite(word), afterVersion: dice.below(10) }));
+  const suspend = { steps: steps.map((step) => step.name!), count: dice.below(steps.length + 1) };
+  return { ...lease, steps, suspend: dice.chance(60) ? suspend : undefined };
+}
+
+function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): CommandGiven {
+  const jobId = dice.one(parents.slice(-8));
+  if (dice.chance(25)) return signalCommand(jobId, dice.one([..."uvwxyz"]), json(dice.one([1, 2000])));
+  if (dice.chance(40)) {
+    const verb = dice.one([Verb.RETRY, Verb.RETRY, Verb.CANCEL, Verb.HOLD, Verb.APPROVE, Verb.APPROVE, Verb.REJECT]);
+    const fromStep = verb === Verb.RETRY && dice.chance(40) ? listSteps(bench, jobId)?.steps[0]?.name : "";
+    return commandOf(verb, encodeRetryJobRequest, { jobId, fromStep });
+  }
+  const leases = bench.fetch(dice.one([..."abcd"]), 2);
+  parents.push(...leases.map((lease) => lease.jobId));
+  const command = writeCommand(leases.map((lease) => randomUpdate(dice, lease)));
+  if (dice.chance(5)) command.body![dice.below(command.body!.length)] = dice.below(128);
+  return command;
+}
+
+// The invariants say that every suspended job waits for enough steps that have a timer or an unfinished child.
+test("random commands leave no job waiting forever, and dry runs, replicas and snapshots agree", () =>
+  forEachSeed([1, 2], 0.4, async (seed) => {
+    const dice = new Dice(seed);
+    const others = new Commands(dice, 2000);
+    const bench = new StepBench({ archiveSegmentBytesMax: 20_000, eventsKept: 65_536 });
+    const parents = [formatJobId(1, 1)];
+    bench.keepLog = true;
+    for (let i = 0; i < 800; i++) {
+      bench.nowMs += dice.chance(80) ? 0 : dice.below(1500);
+      if (dice.chance(1)) bench.setClock(dice.below(20_000) - 10_000);
+      const command = bench.looked(dice.chance(40) ? randomStepCommand(bench, dice, parents) : others.any());
+      if (commandTable.some(({ verb }) => verb === command.verb)) bench.engine.dryRun({ flags: 0, body: new Uint8Array(0), ...command, namespace: "", requestHash: undefined }, 0);
+      bench.applyAll([command]);
+      others.learn(bench.engine, bench.nowMs);
+      if (i % 20 === 0) bench.engine.checkInvariants();
+    }
+    expect(bench.engine.eventsSince(0, 65_536).some(({ type }) => type === "resumed")).toBe(true);
+    const restored = await bench.restored();
+    restored.checkInvariants();
+    expect(restored.contentDigest()).toBe(bench.engine.contentDigest());
+    expect(bench.replayed().stateHash).toEqual(bench.engine.stateHash);
+  }));
