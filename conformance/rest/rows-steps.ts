@@ -60,7 +60,7 @@ export const stepRows: Row[] = [
         status: 200,
         answers: { job_id: "{id}", step: "paid" },
       },
-      { what: "a finished job", given: aDeadJob, body: signal, status: 400, error: /has finished/ },
+      { what: "a finished job", given: aDeadJob, body: signal, status: 409, error: /has finished/ },
       { what: "no job", body: { name: "paid" }, status: 400, error: /Identify the job/ },
     ],
   },

@@ -7,7 +7,7 @@ import { layouts } from "./tenant-layouts.js";
 describe.each(layouts)("$name", (layout) => {
   let server: TestServer;
   let root: Rest;
-let rest: Rest;
+  let rest: Rest;
 
   async function withKey(key: object): Promise<Rest> {
     const { json } = await root.post("auth/keys", { namespace: "acme", role: "admin", ...key });
@@ -17,7 +17,7 @@ let rest: Rest;
   beforeAll(async () => {
     server = await layout.serve({ "admin-password": "open sesame" });
     root = server.rest.with({ "x-api-key": "open sesame" });
-rest = await withKey({ name: "alice" });
+    rest = await withKey({ name: "alice" });
   });
 
   async function start(queue: string, options = {}) {

@@ -170,7 +170,7 @@ test("a suspended job with three small results takes less than 2 KB", () => {
   suspend(1);
   const before = bench.engine.stateBytes;
   for (let i = 0; i < 10; i++) suspend(1000);
-  
+
   expect(bench.engine.queues()[0].scheduled).toBe(10_001);
   expect((bench.engine.stateBytes - before) / 10_000).toBeLessThan(2000);
 });
@@ -219,7 +219,11 @@ test("random commands leave no job waiting forever, and dry runs, replicas and s
       bench.nowMs += dice.chance(80) ? 0 : dice.below(1500);
       if (dice.chance(1)) bench.setClock(dice.below(20_000) - 10_000);
       const command = bench.looked(dice.chance(40) ? randomStepCommand(bench, dice, parents) : others.any());
-      if (commandTable.some(({ verb }) => verb === command.verb)) bench.engine.dryRun({ flags: 0, body: new Uint8Array(0), ...command, namespace: "", requestHash: undefined }, 0);
+      if (commandTable.some(({ verb }) => verb === command.verb))
+        bench.engine.dryRun(
+          { flags: 0, body: new Uint8Array(0), ...command, namespace: "", requestHash: undefined },
+          0,
+        );
       bench.applyAll([command]);
       others.learn(bench.engine, bench.nowMs);
       if (i % 20 === 0) bench.engine.checkInvariants();

@@ -20,10 +20,10 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, encodeUtf8, replaceField } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
-import { JobState } from "../../core/tables/job-table.js";
 import { tenantOf } from "../../core/tenant.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { cancelJob } from "../../lifecycle/finish.js";
+import { isHeldForReview } from "../../lifecycle/suspension.js";
 
 /**
  * The key is the schedule's name.
@@ -198,7 +198,7 @@ function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleCo
     // A job in a former queue of the schedule is left alone, because queue scopes are compared only with the present one.
     if (
       previous !== undefined &&
-      s.jobs.state(previous) !== JobState.held &&
+      !isHeldForReview(s, previous) &&
       isInQueue(s, schedule, previous, request.read(content.job))
     ) {
       cancelJob(s, previous);

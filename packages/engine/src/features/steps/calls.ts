@@ -28,7 +28,7 @@ import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, readStep, workOfRow } from "./records.js";
-import { stepTable, type Step, findJournal, findRun, orphanTable, type Run, stepsOf, usesSteps } from "./tables.js";
+import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 
 export interface Call {
   /** The child's encoded `EnqueueRequest`. */
@@ -50,10 +50,10 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
   if (calls.size === 0) return undefined;
   const parentId = s.jobId(row);
   const waiting = withAncestors(s, row);
-w.reset();
-for (const [name, call] of calls) {
-const child = request.read(call.job);
-if (child.hasFlow && !call.detached && waiting.some((one) => joinsSequenceOf(s, one, child))) {
+  w.reset();
+  for (const [name, call] of calls) {
+    const child = request.read(call.job);
+    if (child.hasFlow && !call.detached && waiting.some((one) => joinsSequenceOf(s, one, child))) {
       const message = `Step ${quoted(name)}: the child would never start, because its sequence begins with a job that waits for it. Use another queue or sequence key, or detach the child.`;
       return refuse("INVALID_VALUE", message, { field: "call.job.flow.sequence" });
     }
@@ -96,25 +96,25 @@ function failed(errorReason: string, error: string | Uint8Array): StepRecordInit
 
 /** Returns the open step that will get a job's outcome, if there is one. */
 function findCall(s: State, child: number): Step | undefined {
-const d = readDocument(s, child);
-if (d.parentStepEnd === 0) return undefined;
-const { buf, parentIdStart, parentIdEnd } = s.readRequest(child, request);
-const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOfJob(s, child));
-const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(d.buf, d.parentStepStart, d.parentStepEnd));
-// After a retry of the parent, a step with the same name can have another child.
-return step?.isOpen && step.childSeq === s.jobs.seq(child) ? step : undefined;
+  const d = readDocument(s, child);
+  if (d.parentStepEnd === 0) return undefined;
+  const { buf, parentIdStart, parentIdEnd } = s.readRequest(child, request);
+  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOfJob(s, child));
+  const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(d.buf, d.parentStepStart, d.parentStepEnd));
+  // After a retry of the parent, a step with the same name can have another child.
+  return step?.isOpen && step.childSeq === s.jobs.seq(child) ? step : undefined;
 }
 
 const ancestorsMax = 16;
 
 /** Returns the rows of a job and of its nearest ancestors, up to the first one that is detached. */
 function withAncestors(s: State, row: number): number[] {
-const rows = [row];
-for (const child of rows) {
-const call = rows.length > ancestorsMax ? undefined : findCall(s, child);
-if (call !== undefined && !readStep(call).detached) rows.push(liveJobRow(s, call.jobSeq));
-}
-return rows;
+  const rows = [row];
+  for (const child of rows) {
+    const call = rows.length > ancestorsMax ? undefined : findCall(s, child);
+    if (call !== undefined && !readStep(call).detached) rows.push(liveJobRow(s, call.jobSeq));
+  }
+  return rows;
 }
 
 /** Passes the outcome of a job that is finishing, or being deleted, to the step that enqueued it, if there is one. */
@@ -125,14 +125,14 @@ export function reportToParent(
   change: DocumentEdit | undefined,
 ): void {
   const serial = findCall(s, row)?.serial;
-if (serial === undefined) return;
+  if (serial === undefined) return;
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
   const finishCall = (): void => {
     const step = stepTable.bySerial(s, serial);
-if (step === undefined) return; // The parent has finished in the same command.
-const run = findRun(s, liveJobRow(s, step.jobSeq))!;
-finishStep(run, step, outcomeOfChild(run, state, text));
+    if (step === undefined) return; // The parent has finished in the same command.
+    const run = findRun(s, liveJobRow(s, step.jobSeq))!;
+    finishStep(run, step, outcomeOfChild(run, state, text));
   };
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
 }
