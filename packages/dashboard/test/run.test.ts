@@ -143,3 +143,13 @@ it("shows questions with their deadlines in the inbox, and never swaps the one t
   expect([voucher.name, voucher.trigger, voucher.approved]).toEqual(["voucher", "answer", undefined]);
   expect(faults).toEqual([]);
 });
+
+it("shows a reservation on its step and on the budget", async () => {
+  await server.rest.post("budgets", { scope: "queue", target: "model", daily_usd: 5 });
+  const job = await start("model");
+  await job.record([{ name: "think", reserve_usd: 1.25 }]);
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByText("running, $1.25 reserved").waitFor();
+  await page.getByRole("link", { name: "Cost and budgets" }).click();
+  await page.getByRole("cell", { name: "$1.25" }).waitFor();
+});

@@ -27,11 +27,12 @@ export function Graph({ label, nodes }: { label: string; nodes: readonly GraphNo
     return () => observer.disconnect();
   }, []);
   const { edges, placed, error } = useLayout(nodes, widthMax);
-  const firstBox = placed?.boxes[0];
-  const startX = firstBox ? firstBox.left + firstBox.width / 2 : 0;
+  // A graph that is larger than its frame opens with its first node in view.
+  const { left = 0, top = 0, width = 0 } = placed?.boxes[0] ?? {};
   useEffect(() => {
-    frame.current!.scrollLeft = startX - widthMax / 2;
-  }, [startX, widthMax]);
+    const { clientWidth, clientHeight } = frame.current!;
+    frame.current!.scrollTo(left + (width - clientWidth) / 2, top - clientHeight / 2);
+  }, [left, top, width]);
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the graph
     <figure ref={frame} className="graph" aria-label={label} tabIndex={0}>

@@ -6,7 +6,7 @@ import { Ago, StateMark } from "../../components/data.js";
 import { Graph, GraphCard } from "../../components/graph.js";
 import { Breadcrumbs, PageHead } from "../../components/page-head.js";
 import { Loaded } from "../../components/panel-state.js";
-import { JobCard } from "../../components/related-job.js";
+import { JobCard, RelatedJob } from "../../components/related-job.js";
 import { useLive } from "../../live/use-live.js";
 import type { PageProps } from "../../router/match.js";
 import type { StateName } from "../../words/states.js";
@@ -17,6 +17,7 @@ const { getChain } = BatchService.method;
 export default function ChainPage({ params: { id } }: PageProps) {
   const found = useLive(getChain, { chainId: id });
   const chain = found.data?.chain;
+  const currentJobId = chain?.steps[chain.step]?.jobId;
   return (
     <>
       <PageHead
@@ -38,6 +39,7 @@ export default function ChainPage({ params: { id } }: PageProps) {
         <div className="w6">
           <div className="cap">
             <h2>Steps</h2>
+            {currentJobId && <RelatedJob id={currentJobId} />}
           </div>
           <Loaded query={found}>{({ chain }) => chain && <ChainGraph chain={chain} />}</Loaded>
         </div>

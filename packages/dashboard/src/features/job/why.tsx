@@ -49,6 +49,8 @@ export function Why({ jobId, explained, steps, unreadSignals }: WhyProps) {
         </p>
       )}
       <ol>
+        <OpenSteps jobId={jobId} open={open} />
+        <UnreadSignals signals={unreadSignals} />
         {reasons
           .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
           .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
@@ -70,8 +72,6 @@ export function Why({ jobId, explained, steps, unreadSignals }: WhyProps) {
               )}
             </li>
           ))}
-        <OpenSteps jobId={jobId} open={open} />
-        <UnreadSignals signals={unreadSignals} />
         {showsPlace && (
           <li>
             <span>Position in the queue</span>

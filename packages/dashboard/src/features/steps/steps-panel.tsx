@@ -50,7 +50,7 @@ export function StepsPanel(props: StepsPanelProps) {
   };
   const title = steps.length > 0 ? "Steps" : "Iterations";
   const summary = [
-    iterations.length > 0 && count(iterations.length, "iteration"),
+    iterations.length > 0 && (steps.length > 0 ? count(iterations.length, "iteration") : iterations.length),
     steps.length > 0 && countsText(steps),
     costOf(stepRows) > 0 && money(costOf(stepRows)),
   ];
