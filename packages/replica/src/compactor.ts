@@ -221,10 +221,14 @@ export class Compactor {
   private async compact(segment: number): Promise<boolean> {
     const { archive, replica } = this.parts;
     if (this.garbageBytes(segment) <= 0) return true;
-    if (replica.engine.pinnedSegments.has(segment)) return false;
+    let isPinned = replica.engine.pinnedSegments.has(segment);
+    if (isPinned) return false;
     let remainingBytes = archive.storedBytes(segment);
     await archive.compact(segment, async (records) => {
       const inUse = await this.findInUse(records);
+      // A job with a pending callback can be deleted while its segment is being copied.
+      isPinned ||= inUse.includes(false) && replica.engine.pinnedSegments.has(segment);
+      if (isPinned) return inUse.fill(true);
       for (const [i, { bytes }] of records.entries())
         if (!inUse[i]) remainingBytes -= bytes.length + archiveRecordOverheadBytes;
       // Erasing cannot be undone, so the engine's count of bytes must agree with what it says about each record.
@@ -233,7 +237,7 @@ export class Compactor {
       return inUse;
     });
     this.counters.compactions++;
-    return true;
+    return !isPinned;
   }
 
   private async findInUse(records: readonly ArchivedRecord[]): Promise<boolean[]> {

@@ -3,10 +3,10 @@
 import { readFileSync } from "node:fs";
 import { CancelJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { EnqueueRequestSchema, EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isRefusal, Verb } from "@corvo/protocol";
+import { isRefusal, parseJobId, Verb } from "@corvo/protocol";
 import { coreUrl } from "@corvo/raft";
 import { internalCommand } from "@corvo/replica";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { scaled } from "../../../../tools/scale.js";
 import { forEachSeed } from "../../../../tools/seeded.js";
 import { decodePlain, encodePlain } from "../wire/messages.js";
@@ -35,12 +35,8 @@ class Client {
   async step(): Promise<void> {
     const { rng } = this.cluster.world;
     const payloadJson = JSON.stringify(`<job ${++this.jobs}>${"x".repeat(rng.pick([10, 300, 1500]))}`);
-    const added = await this.call(
-      Verb.ENQUEUE,
-      encodePlain(EnqueueRequestSchema, { queue: "q", payload: payloadJson }),
-    );
-    if (added === undefined) return;
-    const { jobId } = decodePlain<{ jobId: string }>(EnqueueResponseSchema, added);
+    const jobId = await this.add({ payload: payloadJson });
+    if (jobId === undefined) return;
     this.kept.set(jobId, payloadJson);
     if (!rng.oneIn(4)) await this.act(Verb.CANCEL, jobId);
     const [id, payload] = rng.pick([...this.kept]);
@@ -50,7 +46,12 @@ class Client {
     } else if ((await this.act(Verb.RETRY, id)) && !rng.oneIn(3)) await this.act(Verb.CANCEL, id);
   }
 
-  private act(verb: Verb, jobId: string): Promise<Uint8Array | undefined> {
+  async add(job: object): Promise<string | undefined> {
+    const added = await this.call(Verb.ENQUEUE, encodePlain(EnqueueRequestSchema, { queue: "q", ...job }));
+    return added && decodePlain<{ jobId: string }>(EnqueueResponseSchema, added).jobId;
+  }
+
+  act(verb: Verb, jobId: string): Promise<Uint8Array | undefined> {
     return this.call(verb, encodePlain(CancelJobRequestSchema, { jobId }));
   }
 
@@ -141,4 +142,28 @@ test("a restarted node compacts nothing until it has applied everything that the
   await cluster.until(() => follower.process!.opened.hasCaughtUp(), "the follower has caught up");
   expect(follower.engine!.appliedIndex).toBeGreaterThanOrEqual(commitIndex);
   await cluster.until(() => erasures() > 0, "the follower compacts again");
+});
+
+test("a job that is deleted during a compaction keeps its record for its pending callback", async () => {
+  const cluster = new Cluster({ seed: 1, core, founders: 1, eraseWithinMs });
+  const { world } = cluster;
+  await cluster.form(1);
+  const client = new Client(cluster);
+  const { storage, opened } = (await cluster.serving()).process!;
+  const ids: string[] = [];
+  for (const job of [{ callbackUrl: "https://example.com/done" }, {}, {}]) {
+    ids.push((await world.await(client.add(job)))!);
+    await world.await(client.act(Verb.CANCEL, ids.at(-1)!));
+  }
+  const [withCallback, garbage] = ids;
+  const compact = storage.archive.compact.bind(storage.archive);
+  vi.spyOn(storage.archive, "compact").mockImplementationOnce(async (segment, keep) => {
+    await client.act(Verb.DELETE, withCallback);
+    return compact(segment, keep);
+  });
+  await world.await(client.act(Verb.DELETE, garbage));
+  const { counters } = opened.compactor;
+  await cluster.until(() => counters.compactions > 0 && opened.compactor.isIdle, "the segment has been compacted");
+  expect(await world.await(storage.archive.find(parseJobId(withCallback)!.seq40))).toBeDefined();
+  expect(counters.erasures).toBe(0);
 });
