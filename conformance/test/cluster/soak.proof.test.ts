@@ -106,7 +106,7 @@ class Load {
     const later = { ...job("return", { delayMs: 30 * 86_400_000 }, 2000), queue: `${queue}.later` };
     if (n % 60 === 0) this.longLived.push((await this.call("enqueue", later)).id as string);
     await this.call("bulk", { action: "delete", filter: { queue: manual, state: ["cancelled"] } });
-    await this.call("events", { queues: [queue], count: 5 });
+    await this.call("subscribe", { queues: [queue], count: 5 });
   }
 
   check({ label, length, text }: Labelled): void {
