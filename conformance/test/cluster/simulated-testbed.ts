@@ -223,7 +223,7 @@ export class SimulatedTestbed implements Testbed {
     const { machine } = node;
     const { storage, opened, nodes } = machine.process!;
     const { engine } = opened.replica;
-    if (opened.raft.leaderId === 0 || engine.appliedTerm !== opened.raft.term) return;
+    if (!opened.hasCaughtUp()) return;
     try {
       const lost = lostJobs(engine, storage.archive);
       if (lost !== undefined) throw lost;
