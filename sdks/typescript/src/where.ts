@@ -2,6 +2,7 @@
 import { parseDurationMs, parsePeriodMs, periodText } from "./duration.js";
 import { closest } from "./similar.js";
 
+export { retentionLosses } from "./retention-losses.js";
 export { parseSize, sizeText } from "./size.js";
 export { closest, parseDurationMs, parsePeriodMs, periodText };
 

@@ -1,7 +1,7 @@
 // `corvo retention` and `corvo text-index` show and control what a queue keeps on disk.
 
 import type { Queue, Retention } from "@corvo/gen/corvo/rest-types.js";
-import { parsePeriodMs, parseSize, periodText, sizeText } from "@corvo/sdk/where";
+import { parsePeriodMs, parseSize, periodText, retentionLosses, sizeText } from "@corvo/sdk/where";
 import { type CommandGroup, type CommandSpec, type Flags, flagValue, requestIdFlag } from "../core/command.js";
 import { ServerError, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -45,17 +45,12 @@ async function confirmChange(session: Session, name: string, after: (own: Retent
   const queue: Partial<Queue> | undefined = queues === undefined ? {} : queues.find((one) => one.name === name);
   if (queue === undefined) return true;
   const before = queue.retention ?? {};
-  const changed = after(before);
-  const losses = states.flatMap((state) => {
-    const field = `${state}_ms` as const;
-    const [beforeMs, afterMs] = [before[field] ?? defaults[field], changed[field] ?? defaults[field]];
-    if (changed[field] === before[field] || (afterMs ?? 0) >= (beforeMs ?? Number.POSITIVE_INFINITY)) return [];
-    return `${state} jobs older than ${afterMs === undefined ? "the server's default" : periodText(afterMs)}`;
-  });
-  if (changed.max_bytes && changed.max_bytes < (before.max_bytes || Number.POSITIVE_INFINITY))
-    losses.push(`the oldest finished jobs beyond ${sizeText(changed.max_bytes)}`);
-  if (losses.length === 0) return true;
-  return await session.confirm(`Delete ${new Intl.ListFormat("en").format(losses)} in queue ${name}?`);
+  const losses = retentionLosses(inCamelCase(before), inCamelCase(after(before)), inCamelCase(defaults));
+  return losses === "" || (await session.confirm(`Delete ${losses} in queue ${name}?`));
+}
+
+function inCamelCase({ completed_ms, dead_ms, cancelled_ms, max_bytes }: Retention) {
+  return { completedMs: completed_ms, deadMs: dead_ms, cancelledMs: cancelled_ms, maxBytes: max_bytes };
 }
 
 function readRetention(flags: Flags): Retention {

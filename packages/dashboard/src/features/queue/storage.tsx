@@ -1,7 +1,7 @@
 // Shows how much disk space a queue uses, and edits its retention and its text index.
 import type { Queue, Retention } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { StorageService } from "@corvo/gen/corvo/v1/storage_pb.js";
-import { parsePeriodMs, parseSize, periodText, sizeText } from "@corvo/sdk/where";
+import { parsePeriodMs, parseSize, periodText, retentionLosses, sizeText } from "@corvo/sdk/where";
 import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
 import { useAct } from "../../components/act.js";
@@ -10,7 +10,7 @@ import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { useWatched } from "../../live/client.js";
 import { bytes } from "../../words/numbers.js";
-import { finishedStates, lossesOf, type RetentionChange } from "../../words/retention.js";
+import { finishedStates, type RetentionChange } from "../../words/retention.js";
 import * as calls from "./calls.js";
 
 export function Storage({ queue }: { queue: Queue }) {
@@ -23,7 +23,7 @@ export function Storage({ queue }: { queue: Queue }) {
   /** Makes a change, after a confirmation if it can delete jobs. Resolves with true if nothing more is to be shown. */
   const change = async (call: Call, after: RetentionChange): Promise<boolean> => {
     const save = () => act(call, { done: `Retention of ${name} saved` });
-    const losses = lossesOf(retention, after, defaults);
+    const losses = retentionLosses(retention, after, defaults);
     if (losses === "") return Boolean(await save());
     setDialog(
       <Dialog
