@@ -56,6 +56,16 @@ test("a queue's retention overrides the server's defaults for each state, until 
   expect((await queue()).retention).toBeUndefined();
 });
 
+test("with a retention of zero, a caller still has a second to read the result", async () => {
+  const server = await serve({ ...withoutSearch, "retention-completed": "0s" });
+  await server.advance(1500);
+  const id = await finishedJob(server.rest);
+  await server.advance(1000);
+  expect(await exists(server.rest, id)).toBe(true);
+  await server.advance(1000);
+  expect(await exists(server.rest, id)).toBe(false);
+});
+
 test("--retention-max-bytes deletes the oldest finished jobs", async () => {
   const server = await serve({ ...withoutSearch, "retention-max-bytes": "25000" });
   const ids: string[] = [];

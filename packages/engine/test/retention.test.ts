@@ -159,7 +159,7 @@ test("the old record of a job stays invalid when an earlier cohort could grow pa
   const old = server.archive.records.get(seq)!;
   server.complete("q", server.act(Verb.RETRY, jobId));
   server.send(Verb.MOVE, MoveJobRequestSchema, { jobId: moved, queue: "q" });
-  server.expire(1);
+  server.expire(1001);
   server.archive.records.set(seq, old); // Compaction has erased the new record.
   expect(server.exist(older, moved, jobId)).toEqual([true, true, false]);
   expect(() => server.act(Verb.DELETE, jobId)).toThrow(/not found/);
@@ -202,7 +202,7 @@ test.each(["retried", "moved"])("the old record of a %s job stays invalid after 
   const old = server.archive.records.get(seq)!;
   if (how === "retried") server.complete("q", server.act(Verb.RETRY, jobId));
   else server.send(Verb.MOVE, MoveJobRequestSchema, { jobId, queue: "short" });
-  server.expire(1);
+  server.expire(1001);
   server.archive.records.set(seq, old); // Compaction has erased the new record.
   expect(server.exist(neighbour, jobId)).toEqual([true, false]);
   expect(() => server.act(Verb.RETRY, jobId)).toThrow(/not found/);
@@ -212,7 +212,7 @@ test("a pending callback keeps its job from expiring, and the job's record on di
   const server = new Server();
   server.setRetention({ name: "q", completedMs: 0n });
   const id = server.complete("q", server.add("q", "{}", "https://example.com/done"));
-  server.expire(1000);
+  server.expire(2000);
   expect(server.exist(id)).toEqual([true]);
   server.act(Verb.DELETE, id);
   server.expire(1000);

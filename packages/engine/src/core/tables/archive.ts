@@ -39,6 +39,8 @@ interface ArchiveSegment {
   liveBytes: number;
 }
 
+/** Even with a retention of zero, a job stays this long, so that a caller who waits for it can read its result. */
+const keepMsMin = 1000;
 /** A retention period is divided into this many cohorts, so a job expires at most 0.5 % late. */
 const cohortsPerRetention = 200;
 const cohortMsMin = 1000;
@@ -189,7 +191,7 @@ export class Archive {
   /** Returns how long a queue keeps its jobs in the state at this position of `finishedStates`. */
   keepMs(queue: Queue, index: number): number {
     const own = queue.retention.keepMs[index];
-    return own === useDefault ? this.defaults.keepMs[index] : own;
+    return Math.max(keepMsMin, own === useDefault ? this.defaults.keepMs[index] : own);
   }
 
   /** The size of the garbage in the segment that records are appended to. */
