@@ -1,5 +1,6 @@
 // The engine's public interface. `Engine` applies log entries, and `Reads` has the queries.
 
+export { valueBytesMin } from "./core/limits.js";
 export { nanosPerUsd } from "./core/money.js";
 export { foreignName } from "./core/placement.js";
 export { damagedJobPrefix, type ValueRange, type ValueReader, ValueUnreadable } from "./core/read-values.js";

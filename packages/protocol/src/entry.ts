@@ -45,6 +45,8 @@ export const commandFlags = {
    * The jobs are imported from a file. Jobs that were blocked stay blocked, even by dependencies that no longer exist.
    */
   imported: 64,
+  /** The caller's namespace is far above its share of the leader's disk, so its running jobs must not store more. */
+  lowDisk: 128,
 } as const;
 
 /** A command to write to the log. `body` is the validated request, and the strings can be empty. */

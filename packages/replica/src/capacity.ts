@@ -1,7 +1,7 @@
 // Rejects new work while the disk or the memory is full, but lets through the commands that free space.
 
-import type { Engine } from "@corvo/engine";
-import { type Refusal, refuse, Verb } from "@corvo/protocol";
+import { type Engine, valueBytesMin } from "@corvo/engine";
+import { commandFlags, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "./commands.js";
 
 /** These commands free space or repair the cluster, so they may use the end of the log's reserve. */
@@ -59,15 +59,28 @@ export class Capacity {
   }
 
   /**
-   * A namespace may add jobs until it uses more of the disk than is still free, so some is always left for the others.
-   * Adding up a namespace reads all queues, so it happens once for each measurement.
+   * Returns `lowDisk` if a command could store a value, and its namespace uses twice as much of the disk as is free. That
+   * is more generous than the limit for new jobs, so that running jobs can finish.
    */
-  private diskShareRefusal(namespace: string): Refusal | undefined {
+  flagsFor({ body, flags, namespace }: Command): number {
+    if (body.length < valueBytesMin || (flags & commandFlags.allNamespaces) !== 0) return 0;
+    const shares = this.currentDiskShares();
+    const bytes = shares?.exceeded.get(namespace || "default") ?? 0;
+    return shares !== undefined && bytes > 2 * shares.free.bytes ? commandFlags.lowDisk : 0;
+  }
+
+  /** Adding up the namespaces reads all queues, so it happens once for each measurement of the disk. */
+  private currentDiskShares() {
     const free = this.freeDisk();
     if (free === undefined) return undefined;
     if (this.diskShares?.free !== free)
       this.diskShares = { free, exceeded: this.engine.namespacesAboveDiskShare(free.bytes) };
-    const bytes = this.diskShares.exceeded.get(namespace);
+    return this.diskShares;
+  }
+
+  /** A namespace may add jobs until it uses more of the disk than is still free, so some is always left for the others. */
+  private diskShareRefusal(namespace: string): Refusal | undefined {
+    const bytes = this.currentDiskShares()?.exceeded.get(namespace);
     if (bytes === undefined) return undefined;
     return refuse(
       "DISK_FULL",

@@ -356,3 +356,30 @@ test("the time in which callers cannot reach the leader does not count for lease
   replica.pauses.isReachable = () => true;
   expect([isLeasedAfter(11), isLeasedAfter(2)]).toEqual([true, false]);
 });
+
+test("the checkpoints of a namespace stop growing when it uses twice as much of the disk as is free", async () => {
+  const { clock, lead, replica } = node({ freeDisk: () => ({ bytes: 10_000 }) });
+  lead();
+  clock.endTurn();
+  const send = <S extends DescMessage>(namespace: string, verb: Verb, schema: S, request: MessageInitShape<S>) => {
+    const response = replica.call({ ...pause("a"), namespace, verb, body: toBinary(schema, create(schema, request)) });
+    clock.endTurn();
+    return response;
+  };
+  /** Starts a job, and saves checkpoints of these sizes. */
+  const save = async (namespace: string, sizes: number[]): Promise<string[]> => {
+    await send(namespace, Verb.ENQUEUE, EnqueueRequestSchema, { queue: "q" });
+    const fetched = await send(namespace, Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 1 });
+    const [{ jobId }] = fromBinary(FetchBatchResponseSchema, fetched as Uint8Array).jobs;
+    const outcomes: string[] = [];
+    for (const size of sizes) {
+      const jobs = { [jobId]: { checkpointJson: "1".repeat(size) } };
+      const response = await send(namespace, Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs });
+      outcomes.push(isRefusal(response) ? response.reason : "ok");
+    }
+    return outcomes;
+  };
+  expect(await save("acme", [15_000, 25_000, 25_001, 25_000])).toEqual(["ok", "ok", "DISK_FULL", "ok"]);
+  expect(await save("acme", [1023, 1024])).toEqual(["ok", "DISK_FULL"]);
+  expect(await save("beta", [5000])).toEqual(["ok"]);
+});

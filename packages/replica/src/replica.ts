@@ -322,7 +322,7 @@ export class Replica {
       this.gatheringSinceMs = this.clock.monotonicMs();
       this.entry.start(this.clock.nowMs(), this.level.written);
     }
-    this.entry.add(command, loggedFlags(command));
+    this.entry.add(command, loggedFlags(command) | this.capacity.flagsFor(command));
     this.gathering.add(reply, command);
     this.planFlush(command.body.length >= overlapBytesMin);
   }

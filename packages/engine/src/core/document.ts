@@ -20,7 +20,7 @@ import {
   JobFailureTag,
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { limits, type Refusal } from "@corvo/protocol";
+import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
 import type { Acknowledgement } from "./hooks.js";
 import { failureBytesKeptMax, valueBytesMin } from "./limits.js";
 import { countJobMemory, hasRoomForData, smallTextBytes, textRefusal } from "./memory.js";
@@ -379,15 +379,29 @@ export function shortenFailure(s: State, row: number, change: DocumentEdit): voi
   change.failuresKeptMax = 1;
 }
 
-/** Returns why there is no memory for a new checkpoint, progress or result of this many bytes. */
+/** Reports whether the leader found the namespace of the current command far above its share of the disk. */
+export function isLowOnDisk(s: State): boolean {
+  return (s.command.flags & commandFlags.lowDisk) !== 0;
+}
+
+/** Returns why there is no room for a new checkpoint, progress or result of this many bytes. */
 export function growthRefusal(
   s: State,
   row: number,
   field: "checkpoint" | "progress" | "result",
   bytes: number,
 ): Refusal | undefined {
-  if (s.freeBytes === Infinity) return undefined;
+  if (s.freeBytes === Infinity && !isLowOnDisk(s)) return undefined;
   const d = readDocument(s, row);
+  const [start, end] = [d[`${field}JsonStart`], d[`${field}JsonEnd`]];
   const inMemory = field === "progress" ? bytes : inlineBytes(bytes);
-  return textRefusal(s, row, `${field}_json`, inMemory, d[`${field}JsonEnd`] - d[`${field}JsonStart`]);
+  const onDiskBefore = isReference(d.buf, start, end) ? parseReference(d.buf, start).length : 0;
+  if (inMemory < bytes && bytes > onDiskBefore && isLowOnDisk(s)) return diskShareRefusal(s, row, `${field}_json`);
+  return textRefusal(s, row, `${field}_json`, inMemory, end - start);
+}
+
+function diskShareRefusal(s: State, row: number, field: string): Refusal {
+  const name = s.namespaceNames[s.queueOfJob(row).namespace];
+  const message = `Namespace ${name} has used up its share of the disk, so ${field} cannot grow. Send a smaller value, delete some of its jobs, or enlarge the disk.`;
+  return refuse("DISK_FULL", message, { field, retryAfterMs: 1000 });
 }

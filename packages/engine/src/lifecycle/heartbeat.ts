@@ -10,7 +10,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal } from "@corvo/protocol";
 import { type Command, hasWrittenEnough, listTooLong } from "../core/command.js";
-import { changeDocument, edit, growthRefusal } from "../core/document.js";
+import { changeDocument, edit, growthRefusal, isLowOnDisk } from "../core/document.js";
 import { always } from "../core/hooks.js";
 import { eventDataBytesMax } from "../core/limits.js";
 import { findClaimedJob, findJob, liveJobRow, notFound } from "../core/resolve.js";
@@ -82,7 +82,7 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
 function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefined {
   for (let i = 0; i < r.jobsCount; i++) {
     update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
-    if (s.freeBytes === Infinity && !update.hasUsage) continue;
+    if (s.freeBytes === Infinity && !isLowOnDisk(s) && !update.hasUsage) continue;
     const row = findJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
     if (row < 0 || s.jobs.state(row) !== JobState.active || isStaleLease(s, row, update)) continue;
     const refusal = progressRefusal(s, row, update);
@@ -107,7 +107,7 @@ export interface ProgressReport {
   usageEnd: number;
 }
 
-/** Returns an error if there is no memory for the reported checkpoint or progress. */
+/** Returns an error if there is no room for the reported checkpoint or progress. */
 export function progressRefusal(s: State, row: number, update: ProgressReport): Refusal | undefined {
   return (
     growthRefusal(s, row, "checkpoint", update.checkpointJsonEnd - update.checkpointJsonStart) ??

@@ -43,7 +43,7 @@ export interface Remainder {
 }
 
 /** These flags are not copied, because the leader sets them for each command that it logs. */
-const leadersFlags = commandFlags.finishedJob | commandFlags.dependent | commandFlags.mayWait;
+const leadersFlags = commandFlags.finishedJob | commandFlags.dependent | commandFlags.mayWait | commandFlags.lowDisk;
 
 const batch = new AckBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();

@@ -38,6 +38,7 @@ import {
   changeDocument,
   type DocumentEdit,
   growthRefusal,
+  isLowOnDisk,
   type JobFacts,
   readDocument,
   readFacts,
@@ -295,9 +296,9 @@ function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts
   return hold(`max_cost_usd exceeded (${usdOf(facts.agentCostNanos).toFixed(4)} > ${usdOf(maxNanos).toFixed(4)})`);
 }
 
-/** While memory is short, the record has no checkpoint and no result, and replaces all earlier ones. */
+/** While memory or disk space is short, the record has no checkpoint and no result, and replaces all earlier ones. */
 function addIteration(s: State, row: number, facts: JobFacts, record: IterationRecordInit): void {
-  const hasRoom = hasRoomForData(s, s.queueOfJob(row).namespace);
+  const hasRoom = hasRoomForData(s, s.queueOfJob(row).namespace) && !isLowOnDisk(s);
   const w = new Writer(256);
   const dropped = hasRoom ? {} : { checkpointJson: noBytes, resultJson: noBytes };
   encodeIterationRecord(w, { ...record, ...dropped, id: ++facts.iterationsTotal, atMs: s.logTimeMs });
