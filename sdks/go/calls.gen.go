@@ -615,16 +615,16 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 
 // SetRetentionOptions holds the options of [Client.SetRetention].
 type SetRetentionOptions struct {
-	// Completed is how long completed jobs are kept. With 0, they are deleted within about a second. The longest
-	// allowed duration is 36,600 days.
+	// Completed is how long completed jobs are kept. With 0, they are deleted after one to three seconds. The
+	// longest allowed duration is 36,600 days.
 	Completed *time.Duration
 
-	// Dead is how long dead jobs are kept. With 0, they are deleted within about a second. The longest allowed
+	// Dead is how long dead jobs are kept. With 0, they are deleted after one to three seconds. The longest allowed
 	// duration is 36,600 days.
 	Dead *time.Duration
 
-	// Cancelled is how long cancelled jobs are kept. With 0, they are deleted within about a second. The longest
-	// allowed duration is 36,600 days.
+	// Cancelled is how long cancelled jobs are kept. With 0, they are deleted after one to three seconds. The
+	// longest allowed duration is 36,600 days.
 	Cancelled *time.Duration
 
 	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest

@@ -2297,17 +2297,17 @@ export interface DemandOptions extends CallOptions {
 /** The options of `client.setRetention`. */
 export interface SetRetentionOptions extends ChangeOptions {
   /**
-   * How long completed jobs are kept, in milliseconds. With 0, they are deleted within about a second. The
+   * How long completed jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds. The
    * longest allowed duration is 36,600 days.
    */
   completedMs?: number;
   /**
-   * How long dead jobs are kept, in milliseconds. With 0, they are deleted within about a second. The longest
-   * allowed duration is 36,600 days.
+   * How long dead jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds. The
+   * longest allowed duration is 36,600 days.
    */
   deadMs?: number;
   /**
-   * How long cancelled jobs are kept, in milliseconds. With 0, they are deleted within about a second. The
+   * How long cancelled jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds. The
    * longest allowed duration is 36,600 days.
    */
   cancelledMs?: number;

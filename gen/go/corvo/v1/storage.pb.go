@@ -30,11 +30,11 @@ type SetRetentionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// How long completed jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+	// How long completed jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
 	CompletedMs *int64 `protobuf:"varint,2,opt,name=completed_ms,json=completedMs,proto3,oneof" json:"completed_ms,omitempty"`
-	// How long dead jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+	// How long dead jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
 	DeadMs *int64 `protobuf:"varint,3,opt,name=dead_ms,json=deadMs,proto3,oneof" json:"dead_ms,omitempty"`
-	// How long cancelled jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+	// How long cancelled jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
 	CancelledMs *int64 `protobuf:"varint,4,opt,name=cancelled_ms,json=cancelledMs,proto3,oneof" json:"cancelled_ms,omitempty"`
 	// The most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest finished jobs are deleted
 	// early. Unfinished jobs are never deleted. Send 0 to remove the limit.

@@ -78,9 +78,9 @@ class AdminService(Protocol):
 
     async def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
-        Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-        request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -323,9 +323,9 @@ class AdminServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> PurgeJobsResponse:
         """
-        Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-        request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         return await self.execute_unary(
             request=request,
@@ -408,9 +408,9 @@ class AdminServiceSync(Protocol):
 
     def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
-        Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-        request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -651,9 +651,9 @@ class AdminServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> PurgeJobsResponse:
         """
-        Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-        were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-        request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         return self.execute_unary(
             request=request,

@@ -664,9 +664,9 @@ export const methods = {
   ]},
   setRetention: {"routes":[{"verb":"POST","path":"/api/v1/queues/{name}/retention","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},
-    {"name":"completed_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long completed jobs are kept.","With 0, they are deleted within about a second."]},
-    {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted within about a second."]},
-    {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted within about a second."]},
+    {"name":"completed_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long completed jobs are kept.","With 0, they are deleted after one to three seconds."]},
+    {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted after one to three seconds."]},
+    {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"max_bytes","kind":"integer","optional":true,"min":0,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above it, the oldest finished jobs are deleted early.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
   ]},
   removeRetention: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/retention","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[

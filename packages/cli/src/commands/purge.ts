@@ -8,7 +8,8 @@ export const purge = rpcCommand("purgeJobs", {
   summary: "delete old finished jobs now, to free disk space",
   examples: ["corvo purge", "corvo purge --older-than 24h --yes", "corvo purge --older-than 0s --yes"],
   notes: [
-    "This deletes completed, dead and cancelled jobs in all namespaces, and reclaims the space of jobs that were deleted earlier. It requires the admin role, and it works even when the disk is full.",
+    "This deletes completed, dead and cancelled jobs in all namespaces. It requires the admin role, and it works even when the disk is full.",
+    "The jobs disappear at once, and their disk space is freed in the background. Files that hold only deleted jobs go first. Files that also hold other jobs can take as long as the server's --erase-within, which is one hour by default.",
     "Without --older-than, only jobs whose retention has expired are deleted. With it, the age applies whatever a queue's own retention is. You are then asked to confirm, and scripts must pass --yes.",
   ],
   overrides: { older_than: { kind: "duration", optional: true } },

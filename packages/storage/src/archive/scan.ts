@@ -35,7 +35,7 @@ export interface SegmentContent {
 }
 
 export interface ScanDamage {
-  /** The number of intact records before it. */
+  /** The number of intact records in the segment before the damaged record. */
   record: number;
   offset: number;
   what: string;

@@ -2030,12 +2030,12 @@ class ClientBase(Calls):
 
         Args:
             queue: The name of the queue.
-            completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
-                second. The longest allowed duration is 36,600 days.
-            dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
-                longest allowed duration is 36,600 days.
-            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted within about a
-                second. The longest allowed duration is 36,600 days.
+            completed: How long completed jobs are kept in seconds. With 0, they are deleted after one to
+                three seconds. The longest allowed duration is 36,600 days.
+            dead: How long dead jobs are kept in seconds. With 0, they are deleted after one to three
+                seconds. The longest allowed duration is 36,600 days.
+            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
+                three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
                 oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
                 limit.
@@ -3413,12 +3413,12 @@ class SyncClientBase(SyncCalls):
 
         Args:
             queue: The name of the queue.
-            completed: How long completed jobs are kept in seconds. With 0, they are deleted within about a
-                second. The longest allowed duration is 36,600 days.
-            dead: How long dead jobs are kept in seconds. With 0, they are deleted within about a second. The
-                longest allowed duration is 36,600 days.
-            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted within about a
-                second. The longest allowed duration is 36,600 days.
+            completed: How long completed jobs are kept in seconds. With 0, they are deleted after one to
+                three seconds. The longest allowed duration is 36,600 days.
+            dead: How long dead jobs are kept in seconds. With 0, they are deleted after one to three
+                seconds. The longest allowed duration is 36,600 days.
+            cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
+                three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
                 oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
                 limit.

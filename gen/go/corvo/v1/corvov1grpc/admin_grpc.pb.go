@@ -56,9 +56,9 @@ type AdminServiceClient interface {
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
 	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(ctx context.Context, in *ImportJobsRequest, opts ...grpc.CallOption) (*ImportJobsResponse, error)
-	// Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-	// were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-	// request fails with `INVALID_VALUE`.
+	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+	// you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
@@ -179,9 +179,9 @@ type AdminServiceServer interface {
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
 	// existing jobs are not affected. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *ImportJobsRequest) (*ImportJobsResponse, error)
-	// Frees disk space immediately by deleting finished jobs in all namespaces. It also reclaims the space of jobs that
-	// were deleted earlier, and it works when the disk is full. If you select a namespace other than `default`, the
-	// request fails with `INVALID_VALUE`.
+	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
+	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
+	// you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.

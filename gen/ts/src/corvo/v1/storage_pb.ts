@@ -30,21 +30,21 @@ export type SetRetentionRequest = Message<"corvo.v1.SetRetentionRequest"> & {
   name: string;
 
   /**
-   * How long completed jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+   * How long completed jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
    *
    * @generated from field: optional int64 completed_ms = 2;
    */
   completedMs?: bigint | undefined;
 
   /**
-   * How long dead jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+   * How long dead jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
    *
    * @generated from field: optional int64 dead_ms = 3;
    */
   deadMs?: bigint | undefined;
 
   /**
-   * How long cancelled jobs are kept, in milliseconds. With 0, they are deleted within about a second.
+   * How long cancelled jobs are kept, in milliseconds. With 0, they are deleted after one to three seconds.
    *
    * @generated from field: optional int64 cancelled_ms = 4;
    */
