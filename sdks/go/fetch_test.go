@@ -2,7 +2,9 @@ package corvo_test
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -240,4 +242,19 @@ func TestTheOrderOfQueues(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFetchWithoutWaitGivesASlowServerMoreTime(t *testing.T) {
+	t.Parallel()
+	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if ms, _ := strconv.Atoi(r.Header.Get("Connect-Timeout-Ms")); ms >= 500 {
+			w.Header().Set("Content-Type", "application/proto")
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusGatewayTimeout)
+		_, _ = w.Write([]byte(`{"code":"deadline_exceeded"}`))
+	}))
+	_, err := client.Fetch(within(t), corvo.FetchOptions{Queues: []string{"q"}, Wait: -1})
+	must(t, err)
 }

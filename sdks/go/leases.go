@@ -78,12 +78,18 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 	return jobs, nil
 }
 
-// waitingFetch is FetchBatch with a wait of its own. A server waits until 50 ms before the deadline that it is told.
+// waitingFetch is FetchBatch with a wait of its own. A server waits until 50 ms before the deadline that it is told. If it
+// needs longer than that to lease the jobs, the request times out. The retry then gets more time, and returns those jobs.
 func waitingFetch(c *Client, wait time.Duration) method[corvov1.FetchBatchRequest, corvov1.FetchBatchResponse] {
+	margin := 50 * time.Millisecond
 	return func(ctx context.Context, request *connect.Request[corvov1.FetchBatchRequest]) (*connect.Response[corvov1.FetchBatchResponse], error) {
 		t := ctx.Value(targetKey{}).(target)
-		t.kind, t.deadline = requestWait, wait+50*time.Millisecond
-		return c.rpc.worker.FetchBatch(onto(ctx, t), request)
+		t.kind, t.deadline = requestWait, wait+margin
+		response, err := c.rpc.worker.FetchBatch(onto(ctx, t), request)
+		if connect.CodeOf(err) == connect.CodeDeadlineExceeded {
+			margin = min(4*margin, 10*time.Second)
+		}
+		return response, err
 	}
 }
 

@@ -88,3 +88,16 @@ test("a page may carry it: no module of Node, small", async () => {
   await client.signal(id, "paid");
   expect(await client.steps(id)).toMatchObject({ unreadSignals: [{ name: "paid", value: true }] });
 });
+
+test("a fetch that does not wait gets its job from a server that needs half a second to respond", async () => {
+  const slowServer: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init);
+    if (Number(new Headers(init?.headers).get("connect-timeout-ms")) >= 500) return response;
+    await response.arrayBuffer();
+    return Response.json({ code: "deadline_exceeded" }, { status: 504 });
+  };
+  const client = connectWeb({ url: server.url, fetch: slowServer, backoff: { baseMs: 1, capMs: 1 } });
+  const id = await server.rest.add("slow");
+  expect(await client.fetch(["slow"], { waitMs: 0 })).toMatchObject([{ id, attempt: 1 }]);
+  client.close();
+});

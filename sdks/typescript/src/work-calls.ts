@@ -199,16 +199,18 @@ export class WorkCalls extends Connection {
     };
     const longestMs = Math.min(60_000, request.leaseDuration * 1000);
     const waitMs = Math.min(longestMs, Math.max(0, options.waitMs ?? longestMs));
-    // The server stops waiting 50 ms before the deadline. If the deadline is too short, the request times out, and its
-    // retry returns any jobs that were leased.
-    const contextValues = createContextValues().set(
-      serverTimeoutMs,
-      waitMs < longestMs ? Math.ceil(waitMs) + 50 : undefined,
-    );
+    // The server stops waiting 50 ms before the deadline. If it needs longer than that to lease the jobs, the request
+    // times out. The retry then gets more time, and returns the jobs that were leased.
+    let marginMs = 50;
     const timeoutMs = (options.timeoutMs ?? this.timeoutMs) + waitMs;
-    const answer = await this.repeat({ signal: options.signal, timeoutMs }, (o) =>
-      this.rpc.worker.fetchBatch(request, { ...o, contextValues }),
-    );
+    const answer = await this.repeat({ signal: options.signal, timeoutMs }, (o) => {
+      const deadlineMs = waitMs < longestMs ? Math.ceil(waitMs) + marginMs : undefined;
+      const contextValues = createContextValues().set(serverTimeoutMs, deadlineMs);
+      return this.rpc.worker.fetchBatch(request, { ...o, contextValues }).catch((thrown) => {
+        if (toCorvoError(thrown).reason === "TIMEOUT") marginMs = Math.min(4 * marginMs, 10_000);
+        throw thrown;
+      });
+    });
     return answer.jobs.map((job) => new FetchedJob<Payload>(job));
   }
 
