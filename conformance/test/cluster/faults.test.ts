@@ -13,7 +13,7 @@ import { availableFaults, chooseTarget, type Fault, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
 import { type ClusterNode, makeLeader, settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
-import { healed, inTime, shuffled, strikeMsMax, threeNodes } from "./under-faults.js";
+import { healed, healMsMax, inTime, shuffled, strikeMsMax, threeNodes } from "./under-faults.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -88,15 +88,19 @@ async function describeStall(nodes: readonly ClusterNode[], histories: readonly 
     ({ namespace, open, unknown }) =>
       `In ${namespace}, ${open.size} jobs are unfinished, and ${unknown.size} enqueues have no response.`,
   );
-  return ["The cluster acknowledges no new jobs.", ...clients, ...reports].join("\n");
+  return ["The clients could not finish their work.", ...clients, ...reports].join("\n");
 }
 
-/** Completes the remaining jobs. */
+/** The server can postpone a suspected job by a minute, so the last jobs may take that much longer than healing does. */
+const drainMsMax = healMsMax + 60_000;
+
+/** Completes the remaining jobs. It fetches one at a time, because a larger fetch would postpone suspected jobs again. */
 async function drained(client: CorvoClient, history: History): Promise<void> {
   await until(async () => {
     const found = (await client.queues()).filter(({ name }) => name !== queues.longLived);
     if (found.every(({ completed, enqueued }) => completed === enqueued)) return true;
-    await workSome(client, history, () => 0.99);
+    const pending = found.reduce((sum, queue) => sum + queue.pending, 0);
+    await Promise.all(Array.from({ length: Math.min(pending, 10) }, () => workSome(client, history, () => 0.99, 1)));
     return history.faults.length > 0;
   });
 }
@@ -126,8 +130,16 @@ async function runCluster(
   const onePerNamespace = applications.slice(0, setup.namespaces);
   const histories = onePerNamespace.map(({ history }) => history);
   const violations = () => histories.flatMap(({ namespace, faults }) => faults.map((one) => `${one} (${namespace})`));
-  const inEachNamespace = (what: string, work: (client: CorvoClient, history: History) => Promise<void>) =>
-    inTime(what, nodes, Promise.all(onePerNamespace.map(({ client, history }) => work(client, history))));
+  const inEachNamespace = (
+    what: string,
+    work: (client: CorvoClient, history: History) => Promise<void>,
+    msMax?: number,
+  ) =>
+    inTime(what, nodes, Promise.all(onePerNamespace.map(({ client, history }) => work(client, history))), msMax).catch(
+      async (cause) => {
+        throw new Error(await describeStall(nodes, histories), { cause });
+      },
+    );
   let stop = () => {};
   const stopped = new Promise<void>((resolve) => {
     stop = resolve;
@@ -142,9 +154,7 @@ async function runCluster(
   for (const fault of plan) {
     pace.full();
     const jobs = (10 + random() * 20) / histories.length;
-    await inEachNamespace("jobs are added", (_, history) => served(history, jobs)).catch(async (cause) => {
-      throw new Error(await describeStall(nodes, histories), { cause });
-    });
+    await inEachNamespace("jobs are added", (_, history) => served(history, jobs));
     const target = await inTime("each shard has a leader", nodes, chooseTarget(nodes, random));
     const what = await inTime(fault, nodes, strike(fault, target, nodes, random, histories[0], pace), strikeMsMax);
     pace.slowSoon();
@@ -162,7 +172,7 @@ async function runCluster(
   await inEachNamespace("all jobs are there", examine);
   await inEachNamespace("namespaces are apart", (client, history) => examineIsolation(client, history, histories));
   if (violations().length === 0) {
-    await inEachNamespace("all work ends", drained);
+    await inEachNamespace("all work ends", drained, drainMsMax);
     await inEachNamespace("all jobs are completed", examine);
     await inTime("equal states", nodes, settled(nodes));
     // Equal states do not prove equal values, which only the leader reads.
@@ -190,7 +200,10 @@ async function prove(setup: Setup, sideBySide: number, share: number): Promise<v
       const plan = shuffled([...kinds, "powerCut", "powerCut"], clusterSeed);
       return runCluster({ ...setup, store: clusterSeed % 4 === 3 ? "level" : undefined }, plan, clusterSeed, endMs);
     });
-    await Promise.allSettled(runs);
+    // The test can report only one failure, and only when all tests have ended.
+    await Promise.all(
+      runs.map((run) => run.then(({ violations }) => violations.map((one) => console.error(one)), console.error)),
+    );
     await cleanUp();
     for (const outcome of await Promise.all(runs)) {
       expect(outcome.violations, again).toEqual([]);

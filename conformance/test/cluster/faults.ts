@@ -118,7 +118,7 @@ export async function strike(
 
 /** A node exits when its disk is full and its reserve is used up. Starts it again, as a service manager does. False: it had enough. */
 async function startedAfterReserve(node: ClusterNode): Promise<boolean> {
-  if (!node.process.lines.some((line) => line.includes('exiting" error="DiskFull'))) return false;
+  if (!node.process.lines.some((line) => /msg="exiting .*no space left/i.test(line))) return false;
   await node.process.exit;
   await node.start();
   return true;

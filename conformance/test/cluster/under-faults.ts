@@ -18,7 +18,7 @@ import {
 
 /** The flags of a node under faults, which often starts new segments, takes snapshots and compacts its archive. */
 export const busyNode = asArguments({ ...busyStorage, "snapshot-threshold": "60", "archive-reserve": "2MiB" });
-const healMsMax = 60_000;
+export const healMsMax = 60_000;
 /** Between two questions whether the cluster has healed. */
 const askMs = 400;
 /** Some faults start nodes several times, which takes long on a busy machine. */

@@ -155,13 +155,25 @@ async function addMany(client: CorvoClient, history: History, count: number): Pr
 /** Abandoned jobs must return soon. */
 const leaseSeconds = 1;
 
+/**
+ * Abandoned jobs are suspected of crashing their worker, and one worker gets only one of those at a time. Fetches therefore
+ * take turns with many worker IDs.
+ */
+const workerIds = 100;
+let fetches = 0;
+
 /** Resolves with the number of jobs that it got. */
-export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<number> {
+export async function workSome(
+  client: CorvoClient,
+  history: History,
+  random: () => number,
+  countMax = 20,
+): Promise<number> {
   const sentMs = performance.now();
-  const count = 1 + Math.floor(random() * 20);
+  const count = 1 + Math.floor(random() * countMax);
   const first = Math.floor(random() * workedQueues.length);
   const order = [...workedQueues.slice(first), ...workedQueues.slice(0, first)];
-  const jobs = await client.fetch(order, { count, leaseSeconds, workerId: "w" });
+  const jobs = await client.fetch(order, { count, leaseSeconds, workerId: `w-${fetches++ % workerIds}` });
   for (const job of jobs) {
     const payload = job.payload as Payload;
     history.shown(job.id, payload);
