@@ -143,3 +143,23 @@ async def test_a_cancellation_is_not_a_steps_failure(
     assert ((await client.job(added.id)).state, (await client.steps(added.id)).steps) == (state, [])
     if reason != "LEASE_LOST":
         assert "partial" in [one.text async for one in client.output(added.id, follow=False)]
+
+
+async def test_a_branch_gets_its_signal_while_another_step_is_running(client: corvo.Client, queue: str) -> None:
+    received = asyncio.Event()
+
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> None:
+        async def stream() -> None:
+            while not (await client.steps(job.id)).steps:
+                await asyncio.sleep(0.01)
+            await client.signal(job.id, "stop")
+            await received.wait()
+
+        async with asyncio.TaskGroup() as group:
+            group.create_task(job.step("stream", stream))
+            await job.wait_for("stop")
+            received.set()
+
+    async with corvo.Worker(client, [handler]):
+        await client.call(handler, None, timeout=60)

@@ -122,6 +122,12 @@ def test_a_task_has_a_flow_and_reports_to_its_limits(tasks, finish) -> None:
         corvo.django.job_options(delay=1)(tasks.add)
 
 
+def test_a_suspended_task_has_not_failed(tasks, finish, log: Path) -> None:
+    result = finish(tasks.remind.enqueue())
+    assert (result.return_value, result.errors) == (True, [])
+    assert [line.split()[1] for line in signals_of(log, result)] == ["RUNNING", "READY", "RUNNING", "SUCCESSFUL"]
+
+
 def test_retries(tasks, finish, log: Path) -> None:
     result = finish(tasks.flaky.enqueue("succeed"))
     assert (result.return_value, result.attempts) == ([2, "builtins.KeyError"], 2)

@@ -51,6 +51,14 @@ async def call_api(org):
     return [job.flow.group, job.time_limit]
 
 
+@task
+def remind():
+    job = current_job()
+    first_fence = job.step("fence", lambda: job.fence)
+    job.sleep("pause", 0.001)
+    return job.fence > first_fence
+
+
 def session(statement="SELECT 1"):
     """Returns the ID of the PostgreSQL process that serves this thread."""
     with connection.cursor() as cursor:
