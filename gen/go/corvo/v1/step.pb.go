@@ -492,10 +492,11 @@ type StepWrite struct {
 	// Enqueues a child job.
 	Call *StepCall `protobuf:"bytes,5,opt,name=call,proto3" json:"call,omitempty"`
 	// Reserves this many US dollars in every budget that covers the job, before the step's function runs. The reservation
-	// was granted if the step's record is then open and has `reserved_usd`.
+	// was granted if the step's record is then open and has `reserved_usd`. If the lease ends before `run` or `settle`
+	// reports the real cost, the whole amount is charged.
 	ReserveUsd float64 `protobuf:"fixed64,6,opt,name=reserve_usd,json=reserveUsd,proto3" json:"reserve_usd,omitempty"`
 	// Replaces the step's reservation with this usage and leaves the step open. Send it when the function has failed and
-	// will be retried.
+	// will be retried. Without a reservation, only the first report for a step counts under each lease.
 	Settle        *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1617,10 +1618,10 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x122\n" +
 	"\x05steps\x18\x03 \x03(\v2\x13.corvo.v1.StepWriteB\a\x8a\xb5\x18\x03h\x90NR\x05steps\x12\x1f\n" +
 	"\x06cursor\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12.\n" +
-	"\asuspend\x18\x05 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\"v\n" +
+	"\asuspend\x18\x05 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\"~\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xa2\x02\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xa2\x02\n" +
 	"\x10StepUpdateResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12*\n" +
@@ -1629,18 +1630,18 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\rR\aversion\x12\x19\n" +
 	"\bhas_more\x18\x06 \x01(\bR\ahasMore\x12#\n" +
 	"\rattempts_left\x18\a \x01(\x05R\fattemptsLeft\x12.\n" +
-	"\x0eretry_after_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"R\n" +
+	"\x0eretry_after_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
-	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults\"p\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"p\n" +
 	"\x10ListStepsRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x06cursor\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x86\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8e\x01\n" +
 	"\fUnreadSignal\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
-	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt\"\x8f\x02\n" +
+	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\x8f\x02\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +

@@ -2491,9 +2491,10 @@ type AckRequest struct {
 	Usage *UsageReport `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
 	// A new checkpoint for the job, as JSON. If you omit it, the job keeps its current checkpoint.
 	CheckpointJson string `protobuf:"bytes,4,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
-	// What should happen next to an agent job. `done`, the default, completes the job. `continue` puts the job back in
+	// What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
 	// its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-	// until a person approves it. The value is not case-sensitive, and only agent jobs accept it.
+	// until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
+	// job's recorded steps, and keeps its unread signals.
 	AgentStatus string `protobuf:"bytes,5,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Why the agent job needs approval, for the person who reviews it. If a limit or an approval policy holds the job,
 	// this text replaces Corvo's own explanation. Text beyond 4 KiB is truncated.
@@ -2820,9 +2821,10 @@ type AckBatchItem struct {
 	Attempt uint32 `protobuf:"varint,102,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// A new checkpoint for the job, as JSON. If you omit it, the job keeps its current checkpoint.
 	CheckpointJson string `protobuf:"bytes,120,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
-	// What should happen next to an agent job. `done`, the default, completes the job. `continue` puts the job back in
+	// What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
 	// its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-	// until a person approves it. The value is not case-sensitive, and only agent jobs accept it.
+	// until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
+	// job's recorded steps, and keeps its unread signals.
 	AgentStatus string `protobuf:"bytes,121,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Why the agent job needs approval, for the person who reviews it. If a limit or an approval policy holds the job,
 	// this text replaces Corvo's own explanation. Text beyond 4 KiB is truncated.
@@ -4097,7 +4099,7 @@ type StepRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// What should happen next to an agent job. `done`, the default, completes the job, `continue` queues another
+	// What should happen next to the job. `done`, the default, completes the job, `continue` queues another
 	// iteration, and `hold` holds the job until a person approves it. You cannot combine this field with `keep`.
 	AgentStatus string `protobuf:"bytes,2,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Keeps the job running on this worker instead of acknowledging it. Corvo saves the checkpoint, records the usage,
@@ -4589,7 +4591,8 @@ type HeartbeatJobUpdate struct {
 	// The tokens and cost that the job has used since the previous report. Usage in a heartbeat counts against budgets,
 	// but not against an agent job's `max_cost_usd`.
 	Usage *UsageReport `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
-	// This field exists only for clients of Corvo 0.3, and the server ignores it.
+	// Text to append to the job's output, such as a model's tokens. It is truncated to 64 KiB. A resent heartbeat appends
+	// it again, so prefer `AppendOutput`, which is safe to retry.
 	StreamDelta string `protobuf:"bytes,4,opt,name=stream_delta,json=streamDelta,proto3" json:"stream_delta,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and

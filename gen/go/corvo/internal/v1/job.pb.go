@@ -61,14 +61,18 @@ type JobDocument struct {
 	RevisionNote []byte `protobuf:"bytes,28,opt,name=revision_note,json=revisionNote,proto3" json:"revision_note,omitempty"`
 	// Number of revisions.
 	Revisions uint32 `protobuf:"varint,29,opt,name=revisions,proto3" json:"revisions,omitempty"`
-	// Held by a budget: 1 a daily limit or an average, 2 a per-job limit.
+	// Held by a budget: 1 a daily limit or an average, 2 a per-job limit, 3 a reservation that did not fit.
 	BudgetHold uint32 `protobuf:"varint,30,opt,name=budget_hold,json=budgetHold,proto3" json:"budget_hold,omitempty"`
+	// The reservation for which a budget last held the job, in billionths of a dollar.
+	BudgetHoldNanos uint64 `protobuf:"varint,48,opt,name=budget_hold_nanos,json=budgetHoldNanos,proto3" json:"budget_hold_nanos,omitempty"`
 	// 1: a lease was taken from a worker that had not finished, so the worker may still be running.
 	LeaseLost uint32 `protobuf:"varint,31,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
 	// How often workers have released the job.
 	Releases uint32 `protobuf:"varint,32,opt,name=releases,proto3" json:"releases,omitempty"`
 	// Reason of the last release, or of the worker that cancelled it.
 	ReleaseReason []byte `protobuf:"bytes,33,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
+	// The name of the parent's step that enqueued this job.
+	ParentStep []byte `protobuf:"bytes,38,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
 	// Since when it is held, in Unix milliseconds. 0: it is not.
 	HeldAtMs      uint64 `protobuf:"varint,40,opt,name=held_at_ms,json=heldAtMs,proto3" json:"held_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -231,6 +235,13 @@ func (x *JobDocument) GetBudgetHold() uint32 {
 	return 0
 }
 
+func (x *JobDocument) GetBudgetHoldNanos() uint64 {
+	if x != nil {
+		return x.BudgetHoldNanos
+	}
+	return 0
+}
+
 func (x *JobDocument) GetLeaseLost() uint32 {
 	if x != nil {
 		return x.LeaseLost
@@ -248,6 +259,13 @@ func (x *JobDocument) GetReleases() uint32 {
 func (x *JobDocument) GetReleaseReason() []byte {
 	if x != nil {
 		return x.ReleaseReason
+	}
+	return nil
+}
+
+func (x *JobDocument) GetParentStep() []byte {
+	if x != nil {
+		return x.ParentStep
 	}
 	return nil
 }
@@ -726,7 +744,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xda\x06\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xa7\a\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -749,11 +767,14 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\rrevision_note\x18\x1c \x01(\fR\frevisionNote\x12\x1c\n" +
 	"\trevisions\x18\x1d \x01(\rR\trevisions\x12\x1f\n" +
 	"\vbudget_hold\x18\x1e \x01(\rR\n" +
-	"budgetHold\x12\x1d\n" +
+	"budgetHold\x12*\n" +
+	"\x11budget_hold_nanos\x180 \x01(\x04R\x0fbudgetHoldNanos\x12\x1d\n" +
 	"\n" +
 	"lease_lost\x18\x1f \x01(\rR\tleaseLost\x12\x1a\n" +
 	"\breleases\x18  \x01(\rR\breleases\x12%\n" +
-	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12&\n" +
+	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12\x1f\n" +
+	"\vparent_step\x18& \x01(\fR\n" +
+	"parentStep\x12&\n" +
 	"\n" +
 	"held_at_ms\x18( \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bheldAtMs:\x06\x9a\xb5\x18\x02\b\x01\"\xff\x01\n" +
 	"\x0fIterationRecord\x12\x0e\n" +

@@ -27,9 +27,11 @@ class JobDocument(_message.Message):
     REVISION_NOTE_FIELD_NUMBER: _ClassVar[int]
     REVISIONS_FIELD_NUMBER: _ClassVar[int]
     BUDGET_HOLD_FIELD_NUMBER: _ClassVar[int]
+    BUDGET_HOLD_NANOS_FIELD_NUMBER: _ClassVar[int]
     LEASE_LOST_FIELD_NUMBER: _ClassVar[int]
     RELEASES_FIELD_NUMBER: _ClassVar[int]
     RELEASE_REASON_FIELD_NUMBER: _ClassVar[int]
+    PARENT_STEP_FIELD_NUMBER: _ClassVar[int]
     HELD_AT_MS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
@@ -49,11 +51,13 @@ class JobDocument(_message.Message):
     revision_note: bytes
     revisions: int
     budget_hold: int
+    budget_hold_nanos: int
     lease_lost: int
     releases: int
     release_reason: bytes
+    parent_step: bytes
     held_at_ms: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., budget_hold: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., held_at_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., budget_hold: _Optional[int] = ..., budget_hold_nanos: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., held_at_ms: _Optional[int] = ...) -> None: ...
 
 class IterationRecord(_message.Message):
     __slots__ = ()
