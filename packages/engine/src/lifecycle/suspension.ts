@@ -32,6 +32,8 @@ export function suspend(s: State, row: number): void {
   const { jobs } = s;
   const question = s.hooks.awaitedQuestion.first(jobs.flags(row), s, row);
   if (question !== undefined && isAsking(s, row, question)) return;
+  // When a question is settled and the job goes on waiting, subscribers must learn that it is no longer held.
+  if (question === undefined && jobs.hasFlag(row, askingFlag)) s.emitJobEvent(EventType.suspended, row);
   const queue = leave(s, row);
   stopAsking(s, row);
   jobs.setDueMs(row, 0);
