@@ -277,3 +277,19 @@ it("the header chooses the namespace of an import, also if it says default", asy
   ]);
   await stop();
 });
+
+it("a job with recorded steps is skipped, unless its step_count is removed from the file", async () => {
+  const { source, target } = await servers();
+  for (const isFinished of [false, true]) {
+    await source.add("orders");
+    const { job_id, fence } = await source.take("orders", 60);
+    await source.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
+    if (isFinished) await source.post(`ack/${job_id}`, {});
+  }
+  const { text } = await exported(source);
+  expect((await target.post("admin/restore", text)).json).toMatchObject({
+    restored_jobs: 0,
+    warnings: [expect.stringContaining("jobs[0] and 1 more: skipped because the job has recorded steps")],
+  });
+  expect((await target.post("admin/restore", text.replaceAll('"step_count":1,', ""))).json.restored_jobs).toBe(2);
+});

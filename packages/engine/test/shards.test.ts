@@ -15,6 +15,7 @@ import {
 } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { PauseQueueRequestSchema, SetDepthLimitRequestSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { DeleteScheduleRequestSchema, PutScheduleRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { DeleteWebhookRequestSchema, SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import {
   AckRequestSchema,
@@ -455,6 +456,24 @@ describe("splitting one shard into several", () => {
     ]);
     run(parts[1], { verb: Verb.TICK });
     expect(parts[1].job(held)?.state).toBe(JobState.pending);
+  });
+
+  test("a budget keeps only the reservations of the jobs that it still covers", async () => {
+    const whole = new Bench();
+    run(whole, budget({ scope: "global" }));
+    for (const [caller, reserveUsd] of [
+      [undefined, 1],
+      [acme, 2],
+    ] as const) {
+      const jobId = add(whole, {}, caller);
+      run(whole, command(Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w" }, caller));
+      const updates = [{ jobId, fence: BigInt(whole.job(jobId)!.fence), steps: [{ name: "llm", reserveUsd }] }];
+      run(whole, command(Verb.WRITE_STEPS, WriteStepsRequestSchema, { updates }, caller));
+    }
+    expect(whole.engine.budgets(0)).toMatchObject([{ reservedUsd: 3 }]);
+    const { parts } = await split(whole, 2);
+    expect(parts.map(({ engine }) => engine.budgets(0))).toMatchObject([[{ reservedUsd: 1, spentUsd: 0 }], []]);
+    for (const { engine } of parts) engine.checkInvariants();
   });
 
   test("a server-wide budget that would replace one of a namespace prevents the split", () => {
