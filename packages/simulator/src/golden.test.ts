@@ -7,6 +7,7 @@ import { type GoldenLog, recordGolden, replayGolden } from "./golden.js";
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
+import { randomStepProgram } from "./program-steps.js";
 import { logVerbOf } from "./wire/commands.js";
 
 /**
@@ -28,6 +29,7 @@ function golden(): GoldenLog[] {
       recordGolden(firstSeed + i, randomProgram(firstSeed + i, steps)),
     );
     logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
+    logs.push(recordGolden(firstSeed, randomStepProgram(firstSeed, steps)));
     writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);
   }
   return readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(new URL(name, folder), "utf8")) as GoldenLog[]);

@@ -79,7 +79,7 @@ export const planted: Record<string, InjectedBug> = {
     if (job) job.attempt = 0;
     return outcome;
   }),
-  "held jobs that count as waiting ones": foundBy(5, ({ state }, command, run) => {
+  "held jobs that count as waiting ones": foundBy(8, ({ state }, command, run) => {
     const held = [...state.jobs.values()].filter((job) => job.state === "held");
     if (command.verb !== "enqueue") return run(command);
     for (const job of held) job.state = "retrying";
@@ -113,7 +113,7 @@ export const planted: Record<string, InjectedBug> = {
     if (chain && job?.chainStep !== undefined && job.chainStep >= 0) chain.cursor = job.chainStep;
     return run(command);
   }),
-  "an isolated job that shares its worker with a suspect": foundBy(3, ({ state }, command, run) => {
+  "an isolated job that shares its worker with a suspect": foundBy(40, ({ state }, command, run) => {
     if (command.verb === "tick") return run(command);
     const isolated = [...state.jobs.values()].filter((job) => job.suspicion === "isolated");
     for (const job of isolated) job.suspicion = "suspect";
@@ -127,7 +127,7 @@ export const planted: Record<string, InjectedBug> = {
       for (const job of state.jobs.values()) if (job.dependsOn.includes(command.jobId)) job.met.add(command.jobId);
     return outcome;
   }),
-  "children that are not counted when they are deleted": foundBy(2, ({ state }, command, run) => {
+  "children that are not counted when they are deleted": foundBy(9, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "delete") for (const { outcomes } of state.families.values()) outcomes.delete(command.jobId);
     return outcome;
@@ -176,7 +176,7 @@ export const planted: Record<string, InjectedBug> = {
     state.itemKey = key;
     return outcome;
   }),
-  "a chain that goes on although its step said exit": foundBy(32, (_model, command, run) => {
+  "a chain that goes on although its step said exit": foundBy(52, (_model, command, run) => {
     if (command.verb === "ack")
       return run({
         ...command,
@@ -235,6 +235,35 @@ export const plantedInFlow: Record<string, InjectedBug> = {
   "a sequence that continues while its first job is retrying": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     for (const job of [...state.sequenced]) if (job.state === "retrying") leaveSequence(state, job);
+    return outcome;
+  }),
+};
+
+/** The planted bugs that only programs with durable steps can find. */
+export const plantedInSteps: Record<string, InjectedBug> = {
+  "a lost wake-up, for a step that finished before its job was suspended": foundBy(1, ({ state }, command, run) => {
+    const outcome = run(command);
+    if (command.verb !== "writeSteps" || outcome.kind !== "stepsWritten") return outcome;
+    for (const [i, { jobId }] of command.updates.entries()) {
+      if (outcome.results[i].state !== "pending") continue;
+      const job = state.jobs.get(jobId)!;
+      state.leaveLine(job);
+      job.state = "scheduled";
+    }
+    return outcome;
+  }),
+  "a retry that loses the signals which its steps had taken": foundBy(7, ({ state }, command, run) => {
+    const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
+    const signals = [...(job?.signals ?? [])];
+    const outcome = run(command);
+    if (job) job.signals = signals;
+    return outcome;
+  }),
+  "a reservation that outlives an expired lease": foundBy(3, ({ state }, command, run) => {
+    const steps = command.verb === "tick" ? state.unfinished().flatMap((job) => job.steps) : [];
+    const amounts = steps.map(({ reservedNanos }) => reservedNanos);
+    const outcome = run(command);
+    for (const [i, step] of steps.entries()) step.reservedNanos = amounts[i];
     return outcome;
   }),
 };

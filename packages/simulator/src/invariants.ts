@@ -13,6 +13,7 @@ import type {
   JobRecord,
   NewJob,
   Outcome,
+  StepUpdate,
 } from "./model/command.js";
 import { durationMs } from "./model/duration.js";
 import { RequestInvariants } from "./request-invariants.js";
@@ -124,6 +125,16 @@ export class Invariants {
         sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
         if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId });
         break;
+      case "writeSteps":
+        if (outcome.kind !== "stepsWritten") break;
+        for (const [i, { state }] of outcome.results.entries()) if (state) this.#wroteSteps(command.updates[i], state);
+        break;
+      case "signal":
+        break;
+      case "reject":
+        // A job continues when only its question is rejected.
+        if (outcome.kind === "done" && outcome.status === "dead") this.#operated(command);
+        break;
       case "replay":
         if (outcome.kind === "enqueued") {
           const { queue, tags } = this.#jobs.get(command.jobId)!;
@@ -146,7 +157,9 @@ export class Invariants {
       case "bulk":
         if (outcome.kind !== "bulk") break;
         for (const [i, word] of outcome.outcomes.entries()) {
-          if (word !== "again" && this.#isFirstOutcome(command, i, word) && word === "done")
+          // The outcome does not show whether a job was rejected or only its question.
+          const mayContinue = command.action === "reject" && this.#jobs.get(command.jobIds[i])?.hasSteps;
+          if (word !== "again" && this.#isFirstOutcome(command, i, word) && word === "done" && !mayContinue)
             this.#operated(single(command, command.jobIds[i]));
         }
         break;
@@ -255,6 +268,7 @@ export class Invariants {
       !job.active || job.leaseEndsMs < this.#servingMs || this.#cancelled.has(jobId),
       `J5: ${jobId} was leased while it was leased`,
     );
+    if (job.mayRepeatAttempt && attempt === job.attempt) job.attempt--;
     if (job.anew && attempt === 1) job.attempt = job.before = 0;
     assert(attempt === job.attempt + 1, `J7: ${jobId}: attempt ${attempt} after ${job.attempt}`);
     // A job that is held after its last attempt starts at the first attempt again.
@@ -271,6 +285,7 @@ export class Invariants {
       active: true,
       maybe: false,
       approved: false,
+      mayRepeatAttempt: false,
       heldDueMs: 0,
       attempt,
       fence,
@@ -304,6 +319,15 @@ export class Invariants {
     return job;
   }
 
+  #wroteSteps({ jobId, fence, steps }: StepUpdate, state: string): void {
+    const job = this.#lease(jobId, fence);
+    job.hasSteps = true;
+    this.#workflows.called(steps.filter(({ call }) => call).length);
+    if (state === "cancelled") this.#operated({ verb: "cancel", jobId });
+    else if (state === "held") Object.assign(job, { active: false, dueMs: 0, mayRepeatAttempt: true });
+    else if (state !== "active") sendBack(job, {}, this.#nowMs);
+  }
+
   #completedAll(items: readonly AckItem[], statuses: readonly string[]): void {
     const states: Record<string, string> = { acked: "completed", continued: "pending", held: "held" };
     for (const [i, item] of items.entries()) if (states[statuses[i]]) this.#acknowledged(item, states[statuses[i]]);
@@ -332,7 +356,7 @@ export class Invariants {
     const dead = outcome.status === "dead";
     const isLast = dead || outcome.status === "held";
     assert(
-      isLast === (final || job.attempt - job.before >= job.max),
+      job.hasSteps || isLast === (final || job.attempt - job.before >= job.max),
       `J7: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
     );
     assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `J7: ${jobId}: next attempt in the past`);

@@ -16,6 +16,10 @@ export interface JobHistory {
   anew: boolean;
   /** The attempts before the current iteration or revision, which do not count towards the limit. */
   before: number;
+  /** Whether the job has written steps. They give it new attempts at times that responses do not show. */
+  hasSteps?: boolean;
+  /** Whether a budget may have held the job without counting its attempt. */
+  mayRepeatAttempt?: boolean;
   /** Whether a budget may have cancelled or held the job. */
   maybe: boolean;
   /** Whether a person approved the job since its last lease. */

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { proving, requestedSeed } from "../../../tools/scale.js";
 import { expectPlantedBugFound, forEachSeed, withSeed } from "../../../tools/seeded.js";
-import { planted, plantedInFlow } from "./injected-bugs.js";
+import { planted, plantedInFlow, plantedInSteps } from "./injected-bugs.js";
 import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
+import { randomStepProgram } from "./program-steps.js";
 
 const steps = 120;
 /** A small set of programs that together have all the outcomes below. */
@@ -111,9 +112,27 @@ test("engine and model agree on limits, groups and sequences", async () => {
   expect(flowOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
 });
 
+/** A small set of programs with durable steps that together have all the outcomes below. */
+const stepSeeds = [1, 2, 3, 5, 7];
+const stepOutcomes = [
+  ...["run completed", "run failed", "run estimated", "run BUDGET_EXCEEDED"],
+  ...["wait signal", "wait step", "wait answer", "wait timeout", "wait cancelled"],
+  ...["call completed", "call cancelled", "call CHILD_DEAD", "call CHILD_CANCELLED", "call CHILD_DELETED"],
+  ...["suspended and scheduled", "suspended and held", "held for a reservation", "reservation waits"],
+];
+
+test("engine and model agree on steps, signals and reservations", async () => {
+  const coverage = noCoverage();
+  await forEachSeed(stepSeeds, 0.4, (seed) => checkSeed(seed, steps, coverage, randomStepProgram));
+  if (requestedSeed !== undefined) return;
+  if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with steps.`);
+  expect(stepOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
+});
+
 test.each([
   ...Object.entries(planted).map(([name, bug]) => [name, bug, randomProgram] as const),
   ...Object.entries(plantedInFlow).map(([name, bug]) => [name, bug, randomFlowProgram] as const),
+  ...Object.entries(plantedInSteps).map(([name, bug]) => [name, bug, randomStepProgram] as const),
 ])("finds %s", (_name, { foundBy, mistake }, generate) =>
   expectPlantedBugFound(foundBy, async (seed) => {
     const model = new Model();

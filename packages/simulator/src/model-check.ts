@@ -7,6 +7,8 @@ import { Invariants } from "./invariants.js";
 import type { AckStatus, Command, Entry, Outcome } from "./model/command.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
+import type { Job } from "./model/state.js";
+import { stepsRecord } from "./model/steps.js";
 import { unpredicted } from "./model/worker-verbs.js";
 import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
@@ -15,6 +17,7 @@ import { ScheduleCheck } from "./schedule-check.js";
 import { sentBack } from "./sent-back.js";
 import { shrink } from "./shrink.js";
 import type { Step } from "./spec.js";
+import { StepReader } from "./step-check.js";
 import { Subject, type SubjectCut } from "./subject.js";
 
 /** What the programs of a run have covered. A check without coverage proves nothing. */
@@ -80,6 +83,7 @@ export async function checkProgram(
   const subject = new Subject();
   const events = new EventCheck();
   const schedules = new ScheduleCheck();
+  const steps = new StepReader();
   let running: RunningCut | undefined;
   const rejected: Command[] = [];
   coverage.programs++;
@@ -122,6 +126,8 @@ export async function checkProgram(
         if (response.kind === "enqueued" && response.status === "merged" && command.verb === "enqueue")
           count(coverage.outcomes, `merged by ${command.job.flow?.sequence?.mode}`);
         if (response.kind === "failed" && response.status === "held") count(coverage.outcomes, "held on failure");
+        if (response.kind === "stepsWritten" && response.results.some((one) => one.mustWait))
+          count(coverage.outcomes, "reservation waits");
         coverage.commands++;
         if (command.namespace && command.requestId && response.kind !== "refused")
           count(coverage.outcomes, "of a namespace with a request id");
@@ -130,6 +136,11 @@ export async function checkProgram(
       if (player.model.state.budgetHeld.length > 0) count(coverage.outcomes, "held for a budget");
       for (const key of allKeys(model.state))
         count(coverage.outcomes, `key ${key.saver ? "saving room" : stateOf(model.state, key)}`);
+      for (const job of model.state.jobs.values())
+        if (job.usesSteps && subject.job(job.id)) {
+          same(`steps of ${job.id} after entry ${entry.index}`, steps.read(subject, job.id), stepsRecord(job));
+          countStepOutcomes(job, coverage.outcomes);
+        }
       compare(subject, player, entry);
       events.check(subject, (id) => model.state.jobs.get(id), (entry.clockStepMs ?? 0) < 0 ? entry.index : undefined);
       checkReady(subject.takeReady(), shut, player.model);
@@ -158,9 +169,20 @@ export async function checkProgram(
     running = undefined;
   }
   if (running) await checkCut(running, subject, player);
+  for (const { id, output } of model.state.jobs.values()) same(`output of ${id}`, subject.output(id), output);
   coverage.archived += subject.archived;
   countWorkflowOutcomes(player.model, coverage.outcomes);
   same("state after replaying the whole log (J18)", subject.replay().digest(), subject.digest());
+}
+
+function countStepOutcomes({ state, steps, suspension, budgetHold }: Job, outcomes: Map<string, number>): void {
+  if (suspension) count(outcomes, `suspended and ${state}`);
+  if (typeof budgetHold === "number") count(outcomes, "held for a reservation");
+  for (const step of steps)
+    count(
+      outcomes,
+      `${step.kind} ${step.costEstimated ? "estimated" : step.trigger || step.errorReason || step.state}`,
+    );
 }
 
 /** Counts the outcomes that show in the state at the end of a program. */

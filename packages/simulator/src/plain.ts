@@ -59,7 +59,8 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     cancelledMs: given(record.cancelledMs),
     errors: record.failures.map(({ attempt: at, error, backtrace, atMs }) => ({ attempt: at, error, backtrace, atMs })),
     agent: record.agent,
-    holdReason: record.holdReason,
+    // The model does not predict which limit the reason for a reservation names.
+    holdReason: record.holdReason.replace(/^step ".*" needs \$.*/, "reservation"),
     note: record.revisionNote,
     revisions: record.revisions,
     releases: record.releases,
@@ -82,6 +83,8 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     chainStep: record.chainStep,
     chainConfig: record.chainConfig.length > 0 ? (JSON.parse(text.decode(record.chainConfig)) as object) : undefined,
     waits: record.waits,
+    stepCount: record.stepCount,
+    suspended: record.suspended,
     fence: record.fence,
   };
 }

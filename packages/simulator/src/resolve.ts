@@ -5,6 +5,10 @@ import { type BulkTask, nextBlock, serialOfTask } from "./model/bulk.js";
 import type { Command, LimitReport, NewJob, RequestId } from "./model/command.js";
 import { contentOf } from "./model/command.js";
 import type { Model } from "./model/model.js";
+import type { Job } from "./model/state.js";
+import { isOpenQuestion } from "./model/steps.js";
+import { ended } from "./model/workflows.js";
+import { resolveUpdate } from "./program-steps.js";
 import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd, Spec, TaskSpec } from "./spec.js";
 import { validated } from "./validate-spec.js";
 
@@ -41,17 +45,20 @@ function requestIdOf(id: string, command: Command): RequestId {
   return { id, hash: JSON.stringify(command) };
 }
 
+function isAmong(job: Job | undefined, { among }: JobSpec): boolean {
+  if (job === undefined) return false;
+  if (among === "agent") return job.agent !== undefined;
+  if (among === "suspended") return job.suspension !== undefined;
+  if (among === "asking") return job.steps.some(isOpenQuestion);
+  return among === "finishedWithSteps" ? ended(job) && job.steps.length > 0 : job.state === among;
+}
+
 function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen }: Past): Command {
   const idOf = (job: JobSpec): string => {
     if (job.among === "nameless") return "";
     if (job.among === "missing") return missingJobId;
     if (job.among === "forged") return forged(seen[job.n % seen.length] ?? missingJobId);
-    const ids =
-      job.among === "any"
-        ? seen
-        : job.among === "agent"
-          ? seen.filter((id) => model.state.jobs.get(id)?.agent)
-          : seen.filter((id) => model.state.jobs.get(id)?.state === job.among);
+    const ids = job.among === "any" ? seen : seen.filter((id) => isAmong(model.state.jobs.get(id), job));
     return ids[job.n % ids.length] ?? seen[job.n % seen.length] ?? missingJobId;
   };
   const fenceOf = (jobId: string, wanted: FenceSpec): number => {
@@ -151,6 +158,21 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
         enqueues: spec.jobs.map(jobOf),
         correlation: spec.correlation,
       };
+    case "writeSteps": {
+      const updates = spec.items.map((item) => {
+        const jobId = idOf(item.job);
+        return { jobId, fence: fenceOf(jobId, item.fence), ...resolveUpdate(item, model.state.jobs.get(jobId), nowMs) };
+      });
+      return { verb: "writeSteps", updates };
+    }
+    case "appendOutput": {
+      const jobId = idOf(spec.job);
+      const offset = Math.max(0, (model.state.jobs.get(jobId)?.outputSent ?? 0) - spec.resent);
+      return {
+        verb: "appendOutput",
+        chunks: [{ jobId, fence: fenceOf(jobId, spec.fence), offset, entries: spec.items }],
+      };
+    }
     case "onJob":
       return { ...spec.command, jobId: idOf(spec.job) } as Command;
     case "bulk": {

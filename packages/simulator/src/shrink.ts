@@ -94,6 +94,8 @@ for (const name of [
   "sequence",
   "timeLimitMs",
   "delayMs",
+  "suspend",
+  "usage",
 ]) {
   optional.add(name);
 }

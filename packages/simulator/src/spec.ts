@@ -9,6 +9,9 @@ import type {
   JobState,
   LimitReport,
   NewJob,
+  OutputChunk,
+  StepUpdate,
+  StepWrite,
   UsageReport,
 } from "./model/command.js";
 import type { ScheduleSpec } from "./program-schedules.js";
@@ -31,7 +34,7 @@ export type Move = { byMs: number } | { toTimerAndMs: number } | { setByMs: numb
  * is empty.
  */
 export interface JobSpec {
-  among: JobState | "agent" | "any" | "missing" | "forged" | "nameless";
+  among: JobState | "agent" | "suspended" | "asking" | "finishedWithSteps" | "any" | "missing" | "forged" | "nameless";
   n: number;
 }
 export type FenceSpec = "none" | "right" | "older" | "newer";
@@ -61,6 +64,14 @@ export interface AckSpec {
   stepStatus?: string;
   /** Reports for limits that the job does not use are dropped, except for a limit named `unknown`. */
   limits?: LimitReport[];
+}
+
+/** The steps to write for one job. Their versions are relative to the job's version, and their deadlines to the clock. */
+export interface UpdateSpec {
+  job: JobSpec;
+  fence: FenceSpec;
+  items: StepWrite[];
+  suspend?: StepUpdate["suspend"];
 }
 
 /** Describes one command. Without a `namespace`, its caller is in `default`. */
@@ -108,6 +119,9 @@ export type Spec = { requestId?: string; namespace?: string } & (
       }[];
     }
   | { do: "lifecycle"; from: FetchFrom; count: number; acks: AckSpec[]; jobs: JobToAdd[]; correlation: number }
+  | { do: "writeSteps"; items: UpdateSpec[] }
+  /** The first `resent` entries have the positions of entries that the job already has. */
+  | { do: "appendOutput"; job: JobSpec; fence: FenceSpec; resent: number; items: OutputChunk["entries"] }
   | { do: "onJob"; job: JobSpec; command: WithoutJobId<Command> }
   | { do: "bulk"; action: BulkCommand["action"]; jobs: JobSpec[]; queue: string; priority: string }
   | {

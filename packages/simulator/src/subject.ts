@@ -4,6 +4,8 @@
 import { create, type DescMethod, toBinary } from "@bufbuild/protobuf";
 import { Engine, type EngineOptions, ValueUnreadable } from "@corvo/engine";
 import { StateHashCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
+import { ListStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { commandFlags, formatJobId, isRefusal, mayNeedArchive, parseJobId, Verb } from "@corvo/protocol";
 import { type Purge, purgeCommand } from "@corvo/replica";
 import { archiveRecordOverheadBytes } from "@corvo/storage";
@@ -18,6 +20,7 @@ import type {
   Entry,
   JobRecord,
   Outcome,
+  PlainMessage,
   QueueRecord,
   ScheduleQuery,
   ScheduleRecord,
@@ -26,7 +29,7 @@ import type {
 import { chainIdOf, given, plainBulkTask, plainJob, plainQueue } from "./plain.js";
 import { encodeCommand, type WireCommand } from "./wire/commands.js";
 import { type ArchivedFact, encodeEntry, leaderCommand, withArchivedJob, withFacts } from "./wire/entry.js";
-import { decodePlain, encodePlain } from "./wire/messages.js";
+import { decodePlain, encodePlain, toPlain } from "./wire/messages.js";
 import { decodeOutcome } from "./wire/outcomes.js";
 
 /** Segments are small, so that a short program fills and drops several of them. */
@@ -186,6 +189,25 @@ export class Subject {
     const record = live ?? (found && this.#engine.readArchived(found.bytes, found.place));
     if (record?.id !== id) return undefined;
     return plainJob(record, this.#engine.liveIterations(parsed) ?? this.#engine.archivedIterations(found!.bytes));
+  }
+
+  /** Returns the steps of an existing job that have changed since a cursor. */
+  steps(id: string, cursor: string): PlainMessage<typeof ListStepsResponseSchema> {
+    const parsed = parseJobId(id)!;
+    const page = this.#engine.liveSteps(parsed, cursor) ?? this.#engine.archivedSteps(this.#recordOf(id), cursor);
+    return toPlain(ListStepsResponseSchema, page) as never;
+  }
+
+  /** Returns each output entry of an existing job as its number, its kind and its content. */
+  output(id: string): string[] {
+    const { pages } = this.#engine.liveOutput(parseJobId(id)!, 0) ?? this.#engine.archivedOutput(this.#recordOf(id), 0);
+    return pages
+      .flatMap((page) => page.read())
+      .map((one) => `${one.seq} ${OutputKind[one.kind].toLowerCase()} ${one.text}${one.dataJson}${one.state}`);
+  }
+
+  #recordOf(id: string): Uint8Array {
+    return this.archive.find(this.#engine.finishedSeq(parseJobId(id)!)!)!.bytes;
   }
 
   queues(): QueueRecord[] {

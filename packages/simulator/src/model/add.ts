@@ -122,6 +122,11 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     flow: given.flow,
     timeLimitMs: given.timeLimitMs || undefined,
     uses: [],
+    steps: [],
+    stepsVersion: 0,
+    signals: [],
+    output: [],
+    outputSent: 0,
     pendingSinceMs: 0,
   };
   state.jobs.set(job.id, job);

@@ -1,13 +1,19 @@
 // Agent jobs in the model: iterations, limits, approval policies, revisions and replays.
 
 import { nanos } from "./budgets.js";
-import type { AckItem, CommandOf, IterationRecord, Outcome } from "./command.js";
+import type { AckItem, Agent, CommandOf, IterationRecord, Outcome } from "./command.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import type { Handlers, Job, State } from "./state.js";
 
 export const agentCommands: Handlers = { revise, setPolicy };
 
 const iterationsKept = 1000;
+const noLimits: Agent = { maxIterations: 0, maxCostUsd: 0, iterationTimeout: "" };
+
+/** Returns the limits of a job that runs in iterations. Any job does, once an ack has kept it running. */
+export function agentLimits(job: Job): Agent | undefined {
+  return job.agent ?? (job.iterationsTotal > 0 ? noLimits : undefined);
+}
 
 /** Parses an agent status, and returns undefined if it is unknown. */
 export function agentWord(given: string | undefined): "" | "continue" | "hold" | "done" | undefined {
@@ -25,8 +31,6 @@ export function endIteration(
   item: AckItem,
   word: "" | "continue" | "hold" | "done",
 ): string | undefined {
-  const { agent } = job;
-  if (!agent) throw new Error("no agent job");
   const { iteration } = job;
   job.agentCostNanos += nanos(item.usage?.costUsd ?? 0);
   job.note = "";
@@ -54,7 +58,7 @@ function holdReason(state: State, job: Job, item: AckItem, word: "continue" | "h
   const policy = state.policies.findLast((one) => matches(job, one));
   if (policy) return own ?? `approval policy matched: ${policy.name}`;
   job.iteration++;
-  const { maxIterations, maxCostUsd } = job.agent!;
+  const { maxIterations, maxCostUsd } = job.agent ?? noLimits;
   if (maxIterations > 0 && job.iteration > maxIterations) return own ?? `max_iterations exceeded (${maxIterations})`;
   const max = nanos(maxCostUsd);
   if (max > 0 && job.agentCostNanos > max)
@@ -89,6 +93,7 @@ function revise(state: State, command: CommandOf<"revise">): Outcome {
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message: `job "${command.jobId}" not found` };
   const message = `Job "${command.jobId}" is ${job.state}. Only a held job can be sent back for revision.`;
   if (job.state !== "held") return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE", message };
+  if (job.isAsking) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   const { payload, checkpoint, note } = command;
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   const unknown = job.uses.length === 0 && unknownLimit(state, job);

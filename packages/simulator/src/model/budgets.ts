@@ -1,8 +1,9 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
-import { hold } from "./operator-verbs.js";
+import { cancelJob, hold } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
+import type { Step } from "./steps.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
 
 export const budgetCommands: Handlers = { setBudget, deleteBudget };
@@ -34,6 +35,8 @@ export interface Budget {
   dueMs?: number;
   /** See `State.made`. */
   made: number;
+  /** A tag's budget counts only the reservations that have changed since this number of `State.made`. */
+  countsSince: number;
 }
 
 /** A period for which the engine stores usage totals: a minute, an hour or a day. */
@@ -132,7 +135,7 @@ export function mustHold(state: State, job: Job): string | undefined {
   return tag && `budget exceeded for tag "${tag}"`;
 }
 
-export function holdForBudget(state: State, job: Job, reason: string, why: "spent" | "perJob"): void {
+export function holdForBudget(state: State, job: Job, reason: string, why: Job["budgetHold"]): void {
   job.leaseLost ||= job.state === "active";
   hold(state, job, reason);
   job.budgetHold = why;
@@ -172,6 +175,56 @@ export function charge(state: State, job: Job, usage: UsageReport, byAck: boolea
     budget.day = today(state);
   }
   job.costNanos += cost;
+}
+
+/** Returns true if a running job has cost more than its lowest per-job budget, which may then hold or cancel it. */
+export function enforcePerJobBudget(state: State, job: Job): boolean {
+  const budget = perJobBudget(state, job);
+  if (!budget || job.costNanos <= budget.perJob!) return false;
+  if (budget.onExceed === "hold") holdForBudget(state, job, `per-job budget exceeded for job "${job.id}"`, "perJob");
+  else if (budget.onExceed === "reject") cancelJob(state, job);
+  return true;
+}
+
+/** Replaces a step's reservation, if it has one, with its usage. */
+export function chargeStep(state: State, job: Job, step: Step, usage: UsageReport | undefined): void {
+  if (step.reservedNanos > 0) job.reservedMade = ++state.made;
+  step.reservedNanos = 0;
+  if (!isReport(usage)) return;
+  charge(state, job, usage, false);
+  step.costNanos += nanos(usage.costUsd);
+  job.agentCostNanos += nanos(usage.costUsd);
+}
+
+export function reservedBy(jobs: readonly Job[]): number {
+  return jobs.flatMap(({ steps }) => steps).reduce((sum, step) => sum + step.reservedNanos, 0);
+}
+
+function reservedIn(state: State, budget: Budget): number {
+  const counted = state.unfinished().filter(({ reservedMade = 0 }) => reservedMade > budget.countsSince);
+  return reservedBy(counted.filter((job) => budgetsOf(state, job).includes(budget)));
+}
+
+/** Returns the actions of the limits that a job would exceed by spending this amount, with or without all reservations. */
+function exceededBy(state: State, job: Job, amount: number, withReserved = false): OnExceed[] {
+  const own = amount + (withReserved ? reservedBy([job]) : 0);
+  const budgets = budgetsOf(state, job).filter((budget) => {
+    const daily = spent(state, budget) + amount + (withReserved ? reservedIn(state, budget) : 0);
+    return daily > (budget.daily ?? Infinity) || job.costNanos + own > (budget.perJob ?? Infinity);
+  });
+  const actions: OnExceed[] = budgets.map(({ onExceed }) => onExceed).filter((action) => action !== "alert_only");
+  return job.agentCostNanos + own > (nanos(job.agent?.maxCostUsd ?? 0) || Infinity) ? [...actions, "hold"] : actions;
+}
+
+/** Decides about a reservation. A person's approval lets one reservation through that does not fit. */
+export function reserve(state: State, job: Job, amount: number): "granted" | "wait" | "hold" | "reject" {
+  if (exceededBy(state, job, amount, true).length > 0) {
+    const actions = exceededBy(state, job, amount);
+    if (!job.overruled) return actions.includes("reject") ? "reject" : actions.length > 0 ? "hold" : "wait";
+    job.overruled = false;
+  }
+  job.reservedMade = ++state.made;
+  return "granted";
 }
 
 function bucket(state: State, names: string, atMs: number, spanMs: number): void {
@@ -227,7 +280,7 @@ export function releaseDue(state: State): void {
       job.budgetHold === "perJob"
         ? over
         : ["hold", "reject"].includes(verdict(state, job.queue) ?? "") || tagReached(state, job) !== undefined;
-    if (stays) continue;
+    if (typeof job.budgetHold === "number" ? exceededBy(state, job, job.budgetHold).length > 0 : stays) continue;
     job.holdReason = "";
     state.makePending(job);
   }
@@ -253,6 +306,7 @@ function setBudget(state: State, command: CommandOf<"setBudget">): Outcome {
     day: today(state),
     dueMs: dailyUsd === undefined ? undefined : (today(state) + 1) * dayMs,
     made: ++state.made,
+    countsSince: old?.countsSince ?? (scope === "tag" ? state.made : 0),
   };
   if (old) state.budgets.splice(state.budgets.indexOf(old), 1);
   state.budgets.push(budget);
@@ -289,6 +343,7 @@ export function budgetRecord(state: State, budget: Budget): BudgetRecord {
     perJobUsd: budget.perJob === undefined ? undefined : budget.perJob / 1e9,
     onExceed: budget.onExceed,
     spentUsd: spent(state, budget) / 1e9,
+    reservedUsd: reservedIn(state, budget) / 1e9,
     exceeded: dailyReached(state, budget),
   };
 }

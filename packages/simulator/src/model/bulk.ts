@@ -37,9 +37,11 @@ export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
   return { kind: "bulk", outcomes };
 }
 
-/** A bulk action never takes a job from its worker. */
+/** A bulk action never takes a job from its worker, retries no held job, and answers only questions that hold a job. */
 function doOne(state: State, action: Parameters<typeof single>[0], jobId: string, run: Run): BulkWord {
-  if (action.action === "retry" && state.jobs.get(jobId)?.state === "active") return "wrong_state";
+  const job = state.jobs.get(jobId);
+  if (action.action === "retry" && (job?.state === "active" || job?.isAsking)) return "wrong_state";
+  if (["approve", "reject"].includes(action.action) && job && job.state !== "held") return "wrong_state";
   return wordOf(run(single(action, jobId)), state.jobs.has(jobId));
 }
 

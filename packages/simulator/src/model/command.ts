@@ -30,7 +30,7 @@ type PlainName<K, Value> = K extends `$${string}`
     : Value extends Timestamp
       ? `${K & string}Ms`
       : K;
-type PlainMessage<D> = D extends DescMessage ? Plain<MessageShape<D>> : never;
+export type PlainMessage<D> = D extends DescMessage ? Plain<MessageShape<D>> : never;
 
 type CamelCase<S> = S extends `${infer A}_${infer B}` ? `${A}${Capitalize<CamelCase<B>>}` : S & string;
 type MethodOf<V> = Extract<(typeof commandTable)[number], { verb: V }>["method"];
@@ -143,7 +143,41 @@ export interface HeartbeatUpdate {
   usage?: UsageReport;
 }
 
-/** The commands whose only argument is a job. */
+/** A change to one step. It has exactly one of the optional fields. */
+export interface StepWrite {
+  name: string;
+  afterVersion: number;
+  run?: { result: string; error?: string; usage?: UsageReport };
+  wait?: { signals?: string[]; steps?: string[]; question?: string; timeoutMs?: number; deadlineMs?: number };
+  call?: { job: NewJob; detached: boolean };
+  reserveUsd?: number;
+  settle?: UsageReport;
+}
+
+export interface StepUpdate {
+  jobId: string;
+  fence: number;
+  steps: StepWrite[];
+  suspend?: { steps: string[]; count: number };
+}
+
+/** The result of an update has either an error reason or the job's state. The other fields are set for an active job. */
+export interface StepUpdateOutcome {
+  error?: string;
+  state?: string;
+  attemptsLeft?: number;
+  /** Whether a reservation has to be tried again later. */
+  mustWait?: boolean;
+}
+
+export interface OutputChunk {
+  jobId: string;
+  fence: number;
+  offset: number;
+  entries: { kind: string; text: string }[];
+}
+
+/** The commands whose only required argument is a job. */
 export const jobVerbs = ["retry", "requeue", "cancel", "hold", "approve", "reject", "delete"] as const;
 export type JobVerb = (typeof jobVerbs)[number];
 
@@ -234,7 +268,10 @@ type HandWrittenCommand =
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
   | ({ verb: "lifecycle"; correlation: number; fetchCount: number; acks: AckItem[]; enqueues: NewJob[] } & FetchFrom)
-  | { verb: JobVerb; jobId: string }
+  | { verb: JobVerb; jobId: string; step?: string; note?: string; fromStep?: string; fromStart?: boolean }
+  | { verb: "appendOutput"; chunks: OutputChunk[] }
+  | { verb: "writeSteps"; updates: StepUpdate[] }
+  | { verb: "signal"; jobId: string; queue?: string; uniqueKey?: string; name: string; value: string }
   | { verb: "revise"; jobId: string; payload: string; checkpoint: string; note: string }
   | {
       verb: "setBudget";
@@ -353,6 +390,9 @@ export type Outcome =
   | { kind: "ackedBatch"; acked: number; statuses: AckStatus[] }
   | { kind: "failed"; status: "retrying" | "dead" | "held"; nextAttemptMs?: number; attemptsRemaining: number }
   | { kind: "stepped"; state: string; jobIds: string[]; statuses: EnqueueStatus[]; logIndex: number }
+  /** `errors` has the reason for each rejected chunk, and an empty string for the others. */
+  | { kind: "outputAppended"; errors: string[] }
+  | { kind: "stepsWritten"; results: StepUpdateOutcome[] }
   | { kind: "released"; status: string }
   | { kind: "extended"; jobs: Record<string, { status: "ok" | "cancel"; reason: string; budgetExceeded: boolean }> }
   | { kind: "budget"; budget: BudgetRecord }

@@ -1,12 +1,13 @@
 // The two ways in which a worker ends an attempt in the model: an ack, or a failure with its back-off.
 
-import { agentWord, endIteration } from "./agent.js";
+import { agentLimits, agentWord, endIteration } from "./agent.js";
 import { charge, isReport, nanos, perJobBudget } from "./budgets.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { hold } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
+import { closeSteps } from "./steps.js";
 
 const delayMsMax = 366 * 86_400_000;
 
@@ -62,8 +63,6 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   });
   if (!["", "continue", "exit"].includes(stepWord))
     return wrong(`invalid step_status "${stepWord}"`, "INVALID_STEP_STATUS");
-  if (item.agentStatus && word !== "" && !job.agent)
-    return wrong(`job ${item.jobId} is not an agent job`, "WRONG_STATE");
   if (word === undefined)
     return wrong(
       `Invalid value "${item.agentStatus?.trim().toLowerCase()}" for "agent_status": use "continue", "hold" or "done".`,
@@ -82,8 +81,9 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   if (stray) return { status: "refused", refusal: stray };
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
-  const held = job.agent ? endIteration(state, job, item, word) : undefined;
+  const { iteration } = job;
   const continues = word === "continue" || word === "hold";
+  const held = continues || agentLimits(job) ? endIteration(state, job, item, word) : undefined;
   const result = item.result || (keepAbsentResult || continues ? "" : "{}");
   if (result) job.result = result;
   if (item.checkpoint) job.checkpoint = item.checkpoint;
@@ -96,10 +96,19 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
     job.holdReason = held ?? "";
     if (status === "acked") {
       job.completedMs = state.nowMs;
-      state.ended(job, "succeeded", { result, exit: stepWord === "exit" });
+      state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
     }
   }
-  return { status, agent: job.agent && { state: job.state, holdReason: job.holdReason, iteration: job.iteration } };
+  if (word === "continue" && job.steps.length > 0) {
+    closeSteps(state, job);
+    job.steps = [];
+    job.stepsVersion = 0;
+    job.iteration = iteration + 1;
+  }
+  return {
+    status,
+    agent: agentLimits(job) && { state: job.state, holdReason: job.holdReason, iteration: job.iteration },
+  };
 }
 
 function backoffMs(state: State, job: Job): number {

@@ -1,5 +1,6 @@
 // Leases jobs to workers in the model. A grant is a job as a fetch returns it.
 
+import { agentLimits } from "./agent.js";
 import { holdForBudget, mustHold } from "./budgets.js";
 import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
@@ -62,13 +63,13 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
         continue;
       }
       job.process = process;
-      job.overruled = false;
       state.leaveLine(job);
       job.state = "active";
       job.takesMerges = false;
       chargeStart(job);
       takeTurn(queue, job);
       job.attempt++;
+      job.outputSent = 0;
       job.fence = ++state.fences;
       job.workerId = from.workerId;
       job.hostname = from.hostname;
@@ -116,7 +117,8 @@ export function withStartNow(state: State, grants: Grant[]): Grant[] {
 
 function grantOf(job: Job): Grant {
   const { id, queue, payload, attempt, maxRetries, checkpoint, tags, fence, note, releases } = job;
-  const agent = job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
+  const limits = agentLimits(job);
+  const agent = limits && { ...limits, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
   const leaseDuration = job.leaseMs / 1_000;
   return {
     note,

@@ -30,6 +30,7 @@ import { setClock } from "./set-clock.js";
 import type { Handlers } from "./state.js";
 import { State } from "./state.js";
 import { jobRecord, queueRecord } from "./state-records.js";
+import { stepCommands } from "./step-verbs.js";
 import { nextTickMs, tick } from "./tick.js";
 import { workerCommands } from "./worker-verbs.js";
 import {
@@ -51,6 +52,7 @@ const handlers: Handlers = {
   ...scheduleCommands,
   ...limitCommands,
   ...groupCommands,
+  ...stepCommands,
   createBatch,
   sealBatch,
   setDepthLimit,

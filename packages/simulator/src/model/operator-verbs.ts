@@ -8,6 +8,8 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
+import { answer } from "./step-verbs.js";
+import { findStep, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -39,7 +41,13 @@ function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
       reason: "NOT_FOUND",
       message: refusalText(command.verb, command.jobId, undefined),
     };
-  if (!from[command.verb].includes(job.state) && !(command.verb === "cancel" && job.holdsUpSequence)) {
+  const { verb, fromStep, fromStart } = command;
+  const answered = (verb === "approve" || verb === "reject") && answer(state, job, { ...command, verb });
+  if (answered) return answered;
+  if ((fromStep || fromStart) && !ended(job))
+    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  // A job that only a question holds is treated like any other suspended job.
+  if (!from[verb].includes(job.isAsking ? "scheduled" : job.state) && !(verb === "cancel" && job.holdsUpSequence)) {
     return {
       kind: "refused",
       code: "failed_precondition",
@@ -53,7 +61,9 @@ function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
   const joinsLimits = ended(job) ? command.verb !== "delete" : command.verb === "approve" && job.uses.length === 0;
   const unknown = joinsLimits && unknownLimit(state, job);
   if (unknown) return unknown;
+  if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (joinsLimits) joinLimits(state, job);
+  if (ended(job) && verb !== "delete") rewindSteps(job, command);
   return { kind: "done", status: steps[command.verb](state, job) };
 }
 
@@ -76,6 +86,8 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
       runAgain(state, job);
     } else {
       job.leaseLost ||= job.state === "active";
+      job.suspension = undefined;
+      job.holdReason = "";
       if (job.expireMs !== undefined && !job.expiryOver) job.expireMs = state.nowMs + job.expireAfterMs!;
       state.makePending(job);
     }
@@ -95,7 +107,8 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
   },
   hold(state, job) {
     job.leaseLost ||= job.state === "active";
-    hold(state, job, job.holdReason);
+    job.isAsking = false;
+    hold(state, job, "");
     return "held";
   },
   approve(state, job) {
@@ -127,7 +140,6 @@ export function hold(state: State, job: Job, reason: string): void {
 export function cancelJob(state: State, job: Job): void {
   state.noLongerHeld(job);
   job.holdReason = "";
-  job.overruled = false;
   job.leaseLost ||= job.state === "active";
   state.leaveLine(job);
   job.state = "cancelled";
@@ -178,6 +190,7 @@ function move(state: State, command: CommandOf<"move">): Outcome {
     leaveSequence(state, job);
   }
   job.queue = state.queue(command.queue).name;
+  job.reservedMade &&= ++state.made;
   if (!ended(job) && job.uses.length === 0) joinLimits(state, job);
   if (leavesQueue) {
     joinGroup(state, job);

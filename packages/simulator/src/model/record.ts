@@ -11,6 +11,7 @@ export interface BudgetRecord {
   perJobUsd?: number;
   onExceed: string;
   spentUsd: number;
+  reservedUsd: number;
   exceeded: boolean;
 }
 
@@ -22,6 +23,21 @@ export interface IterationRecord {
   holdReason: string;
   result: string;
   costUsd: number;
+}
+
+export type ApiStep = ResponseOf<"writeSteps">["results"][number]["steps"][number];
+type Unpredicted = "error" | "createdVersion" | "startedAtMs" | "attempt" | "actor";
+
+/** The fields of a step that the model predicts. Amounts are in billionths of a dollar. */
+export interface StepRecord extends Omit<ApiStep, Unpredicted | "usage" | "reservedUsd"> {
+  costNanos: number;
+  reservedNanos: number;
+}
+
+/** A job's steps in the order of their creation, and its unread signals. */
+export interface StepsRecord {
+  steps: StepRecord[];
+  unreadSignals: { name: string; value: string }[];
 }
 
 export interface JobError {
@@ -79,6 +95,8 @@ export interface JobRecord {
   chainConfig?: object;
   /** The number of dependencies that have not completed, plus 1 if the job waits for its sequence. */
   waits: number;
+  stepCount: number;
+  suspended: boolean;
   fence: number;
 }
 

@@ -50,6 +50,8 @@ export function jobRecord(state: State, job: Job): JobRecord {
     chainStep: job.chainStep,
     chainConfig: chainConfig(job),
     waits: ended(job) ? 0 : waitsFor(job) + Number(job.isBehind ?? false),
+    stepCount: job.steps.length,
+    suspended: job.suspension !== undefined,
     fence: job.state === "active" ? job.fence : 0,
   };
 }

@@ -17,8 +17,10 @@ import type {
 } from "./command.js";
 import type { Group } from "./groups.js";
 import { type Limit, stopSaving, type Use } from "./limits.js";
+import { addOutput } from "./output.js";
 import { freed, type Schedule } from "./schedules.js";
 import { leaveSequence } from "./sequences.js";
+import { closeSteps, forfeitReservations, reportToParent, type Signal, type Step, updateSuspension } from "./steps.js";
 import {
   type Batch,
   type Chain,
@@ -98,9 +100,9 @@ export interface Job {
   releaseReason: string;
   /** Whether `dueMs` comes from a delay, so that it is shifted when the clock is set. */
   delayed: boolean;
-  /** Why a budget holds the job: because the budget is spent, or because of the job's own cost. */
-  budgetHold?: "spent" | "perJob";
-  /** Whether a person approved the job although a budget held it. */
+  /** Why a budget holds the job: the budget is spent, the job has cost too much, or it wants to reserve this amount. */
+  budgetHold?: "spent" | "perJob" | number;
+  /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;
   holdReason: string;
   batchId: string;
@@ -143,6 +145,22 @@ export interface Job {
   dueByMs?: number;
   /** Whether the job is held because it failed and its sequence has `hold_on_failure`. */
   holdsUpSequence?: boolean;
+  /** The job's steps, in the order of their creation. */
+  steps: Step[];
+  stepsVersion: number;
+  /** Whether the job has ever had a step or a signal. */
+  usesSteps?: boolean;
+  /** The unread signals, oldest first. */
+  signals: Signal[];
+  /** The steps that a suspended job waits for, and how many of them must finish. */
+  suspension?: { steps: Step[]; count: number };
+  /** Whether only an open question holds the job. */
+  isAsking?: boolean;
+  /** When the job's reservations last changed, as a number of `State.made`. */
+  reservedMade?: number;
+  output: string[];
+  /** How many output entries the worker has sent under the latest lease. */
+  outputSent: number;
 }
 
 export interface Queue {
@@ -315,6 +333,10 @@ export class State {
 
   /** Releases a held job: it returns to its previous state and waits for its time if that is still ahead. */
   releaseHeld(job: Job): void {
+    if (job.suspension) {
+      job.state = "scheduled";
+      return updateSuspension(this, job);
+    }
     if ((job.dueMs ?? 0) <= this.nowMs) return this.makePending(job);
     this.noLongerHeld(job);
     job.state = job.failedMs === undefined ? "scheduled" : "retrying";
@@ -332,13 +354,15 @@ export class State {
 
   /** Call this when a job is no longer held, or when it is deleted. */
   noLongerHeld(job: Job): void {
-    job.budgetHold = job.holdsUpSequence = undefined;
+    job.budgetHold = job.holdsUpSequence = job.isAsking = undefined;
     const at = this.budgetHeld.indexOf(job);
     if (at >= 0) this.budgetHeld.splice(at, 1);
   }
 
   /** Ends the lease and removes the worker. */
   endLease(job: Job): void {
+    if (job.leaseEndsServingMs !== undefined) job.overruled = false;
+    forfeitReservations(this, job);
     job.leaseEndsServingMs = undefined;
     job.workerId = "";
     job.hostname = "";
@@ -366,7 +390,9 @@ export class State {
   }
 
   /** Call this when a job has finished or was deleted. */
-  ended(job: Job, outcome: JobOutcome, { error = "", result = "", exit = false } = {}): void {
+  ended(job: Job, outcome: JobOutcome, { error = "", result = "", sentResult = "", exit = false } = {}): void {
+    job.overruled = false;
+    forfeitReservations(this, job);
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && job.lock)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
     else this.release(job);
@@ -379,12 +405,14 @@ export class State {
     freed(this, job);
     this.endings.push({ job, outcome, next, last: batch && isDone(batch) ? batch : undefined });
     leaveSequence(this, job);
+    addOutput(job, "end", job.state);
+    reportToParent(this, job, outcome, sentResult);
+    closeSteps(this, job);
   }
 
   die(job: Job, error: string): void {
     this.leaveLine(job);
     this.noLongerHeld(job);
-    job.overruled = false;
     this.endLease(job);
     job.dueMs = undefined;
     job.state = "dead";

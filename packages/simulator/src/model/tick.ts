@@ -7,6 +7,7 @@ import { timeoutOf } from "./grant.js";
 import { groupOf } from "./groups.js";
 import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
+import { finishStep, isOpen } from "./steps.js";
 
 /**
  * Fires the timers that are due, in the order of their times. At the same time, leases expire first, then delayed jobs
@@ -46,7 +47,7 @@ function promote(state: State, job: Job): void {
 }
 
 /**
- * Fires the timers of budgets, schedules and bulk tasks. If two are due at the same time, the older object goes first.
+ * Fires the timers of budgets, schedules, bulk tasks and waits. If two are due at the same time, the older object goes first.
  */
 function tickOthers(state: State): void {
   foldBuckets(state);
@@ -83,6 +84,13 @@ function moments(state: State): Moment[] {
       made: task.made,
       come: () => forgetBulkTask(state, task),
     })),
+    ...[...state.jobs.values()].flatMap((job) =>
+      job.steps.filter(isOpen).map((step) => ({
+        atMs: step.deadlineMs ?? Infinity,
+        made: step.made,
+        come: () => finishStep(state, job, step, { trigger: "timeout" }),
+      })),
+    ),
     { atMs: state.releaseMs ?? Infinity, made: state.releaseMade, come: () => releaseDue(state) },
   ];
 }

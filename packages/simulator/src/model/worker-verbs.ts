@@ -3,13 +3,14 @@
 import { addItem, addJob } from "./add.js";
 import { refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
-import { charge, fetchRefusal, holdForBudget, isReport, perJobBudget } from "./budgets.js";
-import type { CommandOf, EnqueueStatus, NewJob, Outcome, UsageReport } from "./command.js";
+import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.js";
+import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
-import type { Handlers, Job, State } from "./state.js";
+import { addOutput, appendOutput } from "./output.js";
+import type { Handlers, State } from "./state.js";
 import { completeWhenDone, follow, openBatch } from "./workflows.js";
 
 export const workerCommands: Handlers = {
@@ -25,6 +26,7 @@ export const workerCommands: Handlers = {
   heartbeat,
   lifecycle,
   replay,
+  appendOutput,
 };
 
 /** Stands for the text of a frame's error if the model does not predict it. */
@@ -235,31 +237,17 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
       state.servingMs + (leaseDuration > 0 ? leaseDuration * 1_000 : Math.max(leaseMsDefault, job.leaseMs)),
       job.iterationEndsServingMs ?? Infinity,
     );
+    if (update.progress && update.progress !== job.progress) addOutput(job, "progress", update.progress);
     if (update.progress) job.progress = update.progress;
     if (update.checkpoint) job.checkpoint = update.checkpoint;
     const worker = state.workers.get(workerKey(job.workerId, job.queue));
     if (worker && !workerSeen) worker.lastHeartbeatMs = state.nowMs;
     workerSeen = true;
-    if (isReport(update.usage)) responses[jobId].budgetExceeded = heartbeatWithUsage(state, job, update.usage);
+    if (!isReport(update.usage)) continue;
+    charge(state, job, update.usage, false);
+    responses[jobId].budgetExceeded = enforcePerJobBudget(state, job);
   }
   return { kind: "extended", jobs: responses };
-}
-
-/** Records a heartbeat's usage. Returns true if the job now costs more than its lowest per-job budget. */
-function heartbeatWithUsage(state: State, job: Job, usage: UsageReport): boolean {
-  charge(state, job, usage, false);
-  const budget = perJobBudget(state, job);
-  if (!budget || job.costNanos <= budget.perJob!) return false;
-  if (budget.onExceed === "hold") holdForBudget(state, job, `per-job budget exceeded for job "${job.id}"`, "perJob");
-  else if (budget.onExceed === "reject") {
-    job.state = "cancelled";
-    job.leaseLost = true;
-    job.leaseEndsServingMs = undefined;
-    job.cancelledMs = state.nowMs;
-    job.overruled = false;
-    state.ended(job, "cancelled");
-  }
-  return true;
 }
 
 /** Adds a copy of an agent job that starts from the checkpoint of an earlier iteration. */

@@ -37,7 +37,7 @@ function toInit(schema: DescMessage, plain: Fields): Fields {
   return init;
 }
 
-function toPlain(schema: DescMessage, message: Fields): Fields {
+export function toPlain(schema: DescMessage, message: Fields): Fields {
   const plain: Fields = {};
   for (const field of schema.fields) {
     const value = message[field.localName];

@@ -68,6 +68,14 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
     statuses: outcomes as EnqueueStatus[],
     logIndex,
   }),
+  writeSteps: ({ results }) => ({
+    kind: "stepsWritten",
+    results: results.map(({ error, state, attemptsLeft, retryAfterMs }) => {
+      if (error) return { error: error.reason };
+      return state === "active" ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined } : { state };
+    }),
+  }),
+  appendOutput: ({ results }) => ({ kind: "outputAppended", errors: results.map(({ error }) => error?.reason ?? "") }),
   release: ({ status }) => ({ kind: "released", status }),
   heartbeat: ({ jobs }) => {
     const entries = Object.entries(jobs).map(([id, job]) => [id, pick(job, "status", "reason", "budgetExceeded")]);
@@ -93,6 +101,7 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
       "perJobUsd",
       "onExceed",
       "spentUsd",
+      "reservedUsd",
       "exceeded",
     ] as const;
     return { kind: "budget", budget: pick(budget, ...fields) };

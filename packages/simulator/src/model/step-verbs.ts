@@ -1,0 +1,199 @@
+// The commands of durable steps in the model: writing steps, suspending a job, sending signals and answering questions.
+
+import { addJob } from "./add.js";
+import { refusalOfAll } from "./admit.js";
+import { chargeStep, enforcePerJobBudget, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
+import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
+import { addOutput } from "./output.js";
+import { type Handlers, type Job, lockName, type State } from "./state.js";
+import {
+  changeStep,
+  findStep,
+  finishStep,
+  isLate,
+  isOpen,
+  isOpenQuestion,
+  receiveSignal,
+  type Step,
+  updateSuspension,
+} from "./steps.js";
+import { ended } from "./workflows.js";
+
+export const stepCommands: Handlers = {
+  writeSteps: (state, { updates }) => ({ kind: "stepsWritten", results: updates.map((one) => update(state, one)) }),
+  signal,
+};
+
+const waitMsMax = 366 * 86_400_000;
+const wrongState: Outcome = { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+
+const kindOf = ({ wait, call }: StepWrite): string => (wait ? "wait" : call ? "call" : "run");
+
+/** Returns the reason for which an update is rejected. */
+function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpdate): string | undefined {
+  if (fence !== job.fence) return "STALE_FENCE";
+  const kinds = new Map(job.steps.map(({ name, kind }) => [name, kind]));
+  // Only the worker can finish an open `run` step, so nothing may wait for it.
+  const awaitable = new Set(job.steps.filter((step) => step.kind !== "run" || !isOpen(step)).map(({ name }) => name));
+  for (const write of steps) {
+    if ((kinds.get(write.name) ?? kindOf(write)) !== kindOf(write)) return "STEP_CHANGED";
+    if (!kinds.has(write.name) && write.wait?.steps?.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
+    kinds.set(write.name, kindOf(write));
+    if (!write.reserveUsd && !write.settle) awaitable.add(write.name);
+  }
+  if (suspend?.steps.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
+  const children = steps.flatMap(({ name, call }) => (call && !findStep(job, name) ? call.job : []));
+  return refusalOfAll(state, children)?.reason;
+}
+
+/** What the writes of one update have asked of the job's budgets. */
+interface Spending {
+  /** The first amount for which a budget wants to hold the job. */
+  heldNanos?: number;
+  mustWait?: boolean;
+  /** Whether a step without a reservation has reported usage. */
+  isUnreserved?: boolean;
+}
+
+function update(state: State, given: StepUpdate): StepUpdateOutcome {
+  const job = state.jobs.get(given.jobId);
+  if (job?.state !== "active") return { error: "WRONG_STATE" };
+  const error = updateError(state, job, given);
+  if (error) return { error };
+  const spending: Spending = {};
+  for (const write of given.steps) {
+    const known = findStep(job, write.name);
+    if (kindOf(write) === "run") writeRun(state, job, write, spending);
+    else if (!known && write.wait) startWait(state, job, write);
+    else if (!known) startCall(state, job, write);
+  }
+  const attemptsLeft = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
+  enforceBudgets(state, job, spending);
+  if (given.suspend && job.state === "active") suspend(state, job, given.suspend);
+  return job.state === "active"
+    ? { state: job.state, attemptsLeft, mustWait: spending.mustWait }
+    : { state: job.state };
+}
+
+/** A job is not held for a reservation while its other reservations are open, because it would forfeit them. */
+function enforceBudgets(state: State, job: Job, { heldNanos, isUnreserved }: Spending): void {
+  if (isUnreserved) enforcePerJobBudget(state, job);
+  if (heldNanos === undefined || job.state !== "active" || job.steps.some((step) => step.reservedNanos > 0)) return;
+  job.attempt--;
+  holdForBudget(state, job, "reservation", heldNanos);
+}
+
+function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdate["suspend"]>): void {
+  job.attempt--;
+  state.endLease(job);
+  job.suspicion = undefined;
+  job.suspension = { steps: steps.map((name) => findStep(job, name)!), count: count || 1 };
+  updateSuspension(state, job);
+}
+
+/** Adds an open step. The caller must pass it to `changeStep` or `finishStep`. */
+function addStep(state: State, job: Job, write: StepWrite): Step {
+  const step: Step = {
+    name: write.name,
+    kind: kindOf(write),
+    state: "open",
+    result: "",
+    errorReason: "",
+    afterVersion: Math.min(write.afterVersion, job.stepsVersion),
+    finishedVersion: 0,
+    version: 0,
+    signals: write.wait?.signals ?? [],
+    steps: write.wait?.steps ?? [],
+    question: write.wait?.question ?? "",
+    trigger: "",
+    triggerName: "",
+    approved: false,
+    note: "",
+    childJobId: "",
+    detached: write.call?.detached ?? false,
+    costNanos: 0,
+    reservedNanos: 0,
+    costEstimated: false,
+    made: ++state.made,
+  };
+  job.steps.push(step);
+  job.usesSteps = true;
+  return step;
+}
+
+function writeRun(state: State, job: Job, write: StepWrite, spending: Spending): void {
+  const { run, settle, reserveUsd } = write;
+  const known = findStep(job, write.name);
+  if (known && !isOpen(known)) return;
+  const isReserved = known !== undefined && known.reservedNanos > 0;
+  if (reserveUsd) return isReserved ? undefined : reserveFor(state, job, write, spending);
+  if (settle && !isReserved && known?.settledFence === job.fence) return;
+  const step = known ?? addStep(state, job, write);
+  const usage = run?.usage ?? settle;
+  spending.isUnreserved ||= !isReserved && isReport(usage);
+  chargeStep(state, job, step, usage);
+  if (run) return finishStep(state, job, step, run.error ? { state: "failed" } : { result: run.result });
+  changeStep(state, job, step, { settledFence: job.fence });
+}
+
+function reserveFor(state: State, job: Job, write: StepWrite, spending: Spending): void {
+  const amount = nanos(write.reserveUsd!);
+  const verdict = reserve(state, job, amount);
+  if (verdict === "hold") spending.heldNanos ??= amount;
+  if (verdict === "hold" || verdict === "wait") {
+    spending.mustWait = true;
+    return;
+  }
+  const step = findStep(job, write.name) ?? addStep(state, job, write);
+  if (verdict === "granted") return changeStep(state, job, step, { reservedNanos: amount });
+  if (step.version === 0) changeStep(state, job, step);
+  finishStep(state, job, step, { state: "failed", errorReason: "BUDGET_EXCEEDED" });
+}
+
+/** A wait finishes at once if one of its steps has finished, if one of its signals is unread, or if it has no time. */
+function startWait(state: State, job: Job, write: StepWrite): void {
+  const step = addStep(state, job, write);
+  step.deadlineMs = write.wait!.deadlineMs ?? state.nowMs + (write.wait!.timeoutMs ?? waitMsMax);
+  changeStep(state, job, step);
+  const [first] = job.steps
+    .filter((other) => step.steps.includes(other.name) && !isOpen(other))
+    .sort((a, b) => a.finishedVersion - b.finishedVersion);
+  const unread = job.signals.findIndex(({ name }) => step.signals.includes(name));
+  if (first && first.finishedAtMs! <= (job.signals[unread]?.sentMs ?? Infinity))
+    finishStep(state, job, step, { trigger: "step", triggerName: first.name });
+  else if (unread >= 0) receiveSignal(state, job, step, job.signals.splice(unread, 1)[0]);
+  else if (isLate(state, step)) finishStep(state, job, step, { trigger: "timeout" });
+  else if (step.question) addOutput(job, "question", step.question);
+}
+
+function startCall(state: State, job: Job, write: StepWrite): void {
+  const childJobId = addJob(state, { ...write.call!.job, parentId: job.id }).jobId;
+  changeStep(state, job, addStep(state, job, write), { childJobId });
+}
+
+function signal(state: State, { jobId, queue = "", uniqueKey = "", name, value }: CommandOf<"signal">): Outcome {
+  const job = state.jobs.get(jobId || (state.holder(lockName(queue, uniqueKey)) ?? ""));
+  if (!job) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
+  if (ended(job)) return wrongState;
+  const sent = { name, value: value || "true", sentMs: state.nowMs };
+  job.usesSteps = true;
+  const step = job.steps.find((one) => one.signals.includes(name) && isOpen(one) && !isLate(state, one));
+  if (step) receiveSignal(state, job, step, sent);
+  else job.signals.push(sent);
+  return { kind: "done", status: "", fields: { jobId: job.id, step: step?.name ?? "" } };
+}
+
+/** Answers a question. Returns undefined if the command is about a hold by an operator or a budget instead. */
+export function answer(state: State, job: Job, command: CommandOf<"approve" | "reject">): Outcome | undefined {
+  const { verb, step: name, note = "" } = command;
+  const questions = job.steps.filter(isOpenQuestion);
+  if (!name && (questions.length === 0 || (job.state === "held" && !job.isAsking))) return undefined;
+  // The question that holds the job goes first, because that is the one that people see.
+  const shown = questions.find((one) => job.suspension?.steps.includes(one));
+  const step = name
+    ? questions.find((one) => one.name === name)
+    : (shown ?? questions.find((one) => !isLate(state, one)));
+  if (!step || isLate(state, step)) return wrongState;
+  finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
+  return { kind: "done", status: job.state };
+}

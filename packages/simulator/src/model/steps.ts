@@ -1,0 +1,141 @@
+// Durable steps in the model: their records, what finishes them, and when a suspended job resumes. `step-verbs.ts` has
+// the commands. Nothing is indexed, so every rule looks through all of a job's steps.
+
+import { charge, reservedBy } from "./budgets.js";
+import type { StepRecord, StepsRecord } from "./command.js";
+import { cancelJob } from "./operator-verbs.js";
+import type { Job, State } from "./state.js";
+import { ended, type JobOutcome } from "./workflows.js";
+
+export interface Signal {
+  name: string;
+  value: string;
+  sentMs: number;
+}
+
+export interface Step extends StepRecord {
+  /** See `State.made`. */
+  made: number;
+  /** The version of the job's steps at this step's latest change. */
+  version: number;
+  /** The fencing token of the lease under which a failure of the step's function was last reported. */
+  settledFence?: number;
+}
+
+export const isOpen = (step: Step): boolean => step.state === "open";
+export const isOpenQuestion = (step: Step): boolean => isOpen(step) && step.question !== "";
+export const findStep = (job: Job, name: string): Step | undefined => job.steps.find((step) => step.name === name);
+
+/** Changes a step, which increases the version of the job's steps. */
+export function changeStep(state: State, job: Job, step: Step, change: Partial<Step> = {}): void {
+  Object.assign(step, change, { version: ++job.stepsVersion });
+  if (!isOpen(step)) Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version });
+}
+
+const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
+
+/** Finishes a step and the waits for it, and resumes the job if it has been waiting for that. */
+export function finishStep(state: State, job: Job, step: Step, outcome: Partial<Step>): void {
+  changeStep(state, job, step, { state: "completed", ...outcome });
+  const finished = [step.name];
+  for (const triggerName of finished)
+    for (const wait of job.steps.filter((one) => isOpen(one) && one.steps.includes(triggerName))) {
+      const trigger = isLate(state, wait) ? { trigger: "timeout" } : { trigger: "step", triggerName };
+      changeStep(state, job, wait, { state: "completed", ...trigger });
+      finished.push(wait.name);
+    }
+  job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
+  updateSuspension(state, job);
+}
+
+/** Reports whether a wait's deadline has come. It can then only time out, even if there has been no tick yet. */
+export function isLate(state: State, { deadlineMs = Infinity }: Step): boolean {
+  return deadlineMs <= state.nowMs;
+}
+
+export function receiveSignal(state: State, job: Job, step: Step, signal: Signal): void {
+  finishStep(state, job, step, { trigger: "signal", triggerName: signal.name, result: signal.value });
+}
+
+/** Gives a suspended job the state that its steps call for. A job that an operator holds stays held. */
+export function updateSuspension(state: State, job: Job): void {
+  if (!job.suspension) return;
+  const { steps, count } = job.suspension;
+  const isOver = steps.filter((step) => !isOpen(step)).length >= count;
+  if (isOver) job.suspension = undefined;
+  if (job.state === "held" && !job.isAsking) return;
+  const question = isOver ? undefined : job.steps.find((step) => steps.includes(step) && isOpenQuestion(step));
+  job.isAsking = question !== undefined;
+  job.holdReason = question?.question ?? "";
+  if (isOver) state.makePending(job, "first");
+  else job.state = question ? "held" : "scheduled";
+}
+
+/** Charges the whole reservations of a job whose lease has ended. */
+export function forfeitReservations(state: State, job: Job): void {
+  const reserved = reservedBy([job]);
+  if (reserved === 0) return;
+  charge(state, job, { costUsd: reserved / 1e9 }, false);
+  job.agentCostNanos += reserved;
+  for (const step of inOrderOfChange(job.steps).filter(({ reservedNanos }) => reservedNanos > 0))
+    changeStep(state, job, step, {
+      costNanos: step.costNanos + step.reservedNanos,
+      reservedNanos: 0,
+      costEstimated: true,
+    });
+}
+
+/** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
+export function closeSteps(state: State, job: Job): void {
+  job.suspension = undefined;
+  for (const step of inOrderOfChange(job.steps).filter(isOpen)) {
+    changeStep(state, job, step, { state: "cancelled" });
+    if (step.kind !== "call" || step.detached) continue;
+    state.endings.push(() => {
+      const child = state.jobs.get(step.childJobId);
+      if (!child || ended(child)) return;
+      child.releaseReason = "its parent no longer waits for it";
+      cancelJob(state, child);
+    });
+  }
+}
+
+/** Writes the outcome of a child into the step that called it, unless that step has finished. */
+export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string): void {
+  const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
+    outcome as string
+  ];
+  state.endings.push(() => {
+    const parent = state.jobs.get(child.parentId);
+    const step = parent?.steps.find((one) => one.childJobId === child.id && isOpen(one));
+    if (parent && step) finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
+  });
+}
+
+/** Removes the steps that a retry of a finished job runs again. The signals that they had taken become unread. */
+export function rewindSteps(job: Job, { fromStep = "", fromStart = false }): void {
+  const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+  const from = findStep(job, fromStep);
+  const isRemoved = (step: Step): boolean => {
+    // A race is decided again if its winner runs again.
+    if (step.trigger === "step" && isRemoved(findStep(job, step.triggerName)!)) return true;
+    if (step.state === "cancelled") return true;
+    if (from) return step === from || follows(step, from);
+    if (fromStart || job.state === "completed") return true;
+    return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+  };
+  const removed = inOrderOfChange(job.steps).filter(isRemoved);
+  job.steps = job.steps.filter((step) => !removed.includes(step));
+  job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
+  const waits = removed.filter(({ trigger }) => trigger === "signal");
+  job.signals.unshift(
+    ...waits.map((wait) => ({ name: wait.triggerName, value: wait.result, sentMs: wait.finishedAtMs! })),
+  );
+}
+
+export function stepsRecord({ steps, signals }: Job): StepsRecord {
+  return {
+    steps: steps.map(({ made: _made, version: _version, settledFence: _settledFence, ...record }) => record),
+    unreadSignals: signals.map(({ name, value }) => ({ name, value })),
+  };
+}

@@ -1,0 +1,176 @@
+// Generates random programs that use durable steps. They are ordinary programs, some with flow control, between whose commands
+// workers write steps and output, and callers send signals, answer questions and retry jobs.
+
+import type { Command, StepUpdate, StepWrite } from "./model/command.js";
+import type { Job } from "./model/state.js";
+import { randomProgram } from "./program.js";
+import { randomFlowProgram } from "./program-flow.js";
+import { largeObject, queues, randomFence, randomJob, randomJobSpec, randomUsage, some } from "./program-parts.js";
+import { Rng } from "./random.js";
+import type { JobSpec, Spec, Step, UpdateSpec } from "./spec.js";
+
+/** Each kind of step has its own few names, so that many writes repeat an earlier one and few change its kind. */
+const names = { run: ["r1", "r2", "r3", "r4", "r5"], wait: ["w1", "w2", "w3", "w4", "w5"], call: ["c1", "c2", "c3"] };
+const allNames = Object.values(names).flat();
+const signals = ["paid", "sent"];
+const values = ["", "1", "null", largeObject("value")];
+
+const weights = {
+  enqueue: 8,
+  enqueueBatch: 1,
+  batch: 1,
+  lifecycle: 2,
+  step: 2,
+  replay: 0,
+  budget: 2,
+  bulkTask: 1,
+  pause: 0,
+  limit: 1,
+  schedule: 0,
+  jobVerb: 16,
+  tick: 20,
+};
+
+/** Returns a random program with durable steps. Most moves of its clock are short, so that leases last for a while. */
+export function randomStepProgram(seed: number, steps: number): Step[] {
+  const rng = new Rng(seed ^ 0x57e9);
+  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3]), reserve: rng.pick([0, 2, 8]), settle: 1 };
+  const program = rng.oneIn(4) ? randomFlowProgram(seed, steps) : randomProgram(seed, steps, weights);
+  return program.map(({ move, specs }) => {
+    const added = some(rng, 1, 2, () => ({ ...randomSpec(rng, mix), namespace: specs.at(-1)?.namespace }));
+    return { move: rng.oneIn(4) ? move : { byMs: rng.pick([0, 1, 99, 100]) }, specs: [...specs, ...added] };
+  });
+}
+
+type Mix = Record<"run" | "wait" | "call" | "reserve" | "settle", number>;
+
+function randomSpec(rng: Rng, mix: Mix): Spec {
+  const job = (among: JobSpec["among"]): JobSpec => (rng.oneIn(10) ? randomJobSpec(rng) : { among, n: rng.below(12) });
+  const sometimes = (from: readonly string[]): string => (rng.oneIn(3) ? rng.pick(from) : "");
+  switch (
+    rng.weighted({ fetch: 10, write: 20, output: 3, signal: 6, answer: 3, retry: 3, ack: 3, hold: 1, budget: 1 })
+  ) {
+    case "fetch":
+      return {
+        do: "fetchBatch",
+        count: 3,
+        from: { queues: [...queues], workerId: "w1", hostname: "", leaseDuration: 60 },
+      };
+    case "write":
+      return { do: "writeSteps", items: some(rng, 1, 2, () => randomUpdate(rng, job("active"), mix)) };
+    case "output": {
+      const items = some(rng, 1, 4, () => ({
+        kind: rng.pick(["log", "text"]),
+        text: `${rng.below(10)}`.repeat(rng.pick([1, 1500])),
+      }));
+      return { do: "appendOutput", job: job("active"), fence: randomFence(rng), resent: rng.below(3), items };
+    }
+    case "signal": {
+      const command = { verb: "signal", name: rng.pick(signals), value: rng.pick(values) } as const;
+      if (rng.oneIn(8))
+        return { do: "command", command: { ...command, jobId: "", queue: rng.pick(queues), uniqueKey: "k1" } };
+      return {
+        do: "onJob",
+        job: job(rng.pick(["suspended", "active"])),
+        command,
+        requestId: rng.oneIn(8) ? "r1" : undefined,
+      };
+    }
+    case "answer": {
+      const command = { verb: rng.pick(["approve", "approve", "reject"] as const), step: sometimes(names.wait) };
+      return {
+        do: "onJob",
+        job: job(rng.pick(["asking", "held"])),
+        command: { ...command, note: command.step && "why" },
+      };
+    }
+    case "retry": {
+      const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
+      return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from } };
+    }
+    case "ack": {
+      const item = { job: job("active"), fence: "right", result: rng.pick(["", "1", largeObject("child")]) } as const;
+      return { do: "ack", item: { ...item, agentStatus: sometimes(["continue"]) }, keepAbsentResult: rng.oneIn(2) };
+    }
+    case "hold":
+      return { do: "onJob", job: job("suspended"), command: { verb: rng.pick(["hold", "hold", "cancel"]) } };
+    case "budget":
+      return { do: "command", command: randomBudget(rng) };
+  }
+}
+
+function randomBudget(rng: Rng): Command {
+  const [scope, target] = rng.pick([
+    ["global", "*"],
+    ["queue", "a"],
+    ["tag", "risk:high"],
+  ] as const);
+  const limit = rng.oneIn(3) ? { perJobUsd: 2 } : { dailyUsd: rng.pick([3, 8, 20]) };
+  return { verb: "setBudget", scope, target, ...limit, onExceed: rng.pick(["hold", "hold", "reject", "alert_only"]) };
+}
+
+function randomUpdate(rng: Rng, job: JobSpec, mix: Mix): UpdateSpec {
+  const writes = new Map(some(rng, 0, 4, () => randomWrite(rng, mix)).map((write) => [write.name, write]));
+  const suspend = { steps: [...names.wait, ...names.call].filter(() => !rng.oneIn(4)), count: rng.pick([0, 1, 2, 9]) };
+  const fence = rng.weighted({ right: 30, older: 1, newer: 1 });
+  return { job, fence, items: [...writes.values()], suspend: rng.oneIn(2) ? suspend : undefined };
+}
+
+function randomWrite(rng: Rng, mix: Mix): StepWrite {
+  const kind = rng.weighted(mix);
+  const name = rng.pick(rng.oneIn(40) ? allNames : names[kind === "wait" || kind === "call" ? kind : "run"]);
+  const write = { name, afterVersion: rng.pick([0, 0, 0, -2]) };
+  switch (kind) {
+    case "run": {
+      const outcome = rng.oneIn(4) ? { result: "", error: "boom" } : { result: rng.pick(values) };
+      return { ...write, run: { ...outcome, usage: randomUsage(rng) } };
+    }
+    case "reserve":
+      return { ...write, reserveUsd: rng.pick([0.25, 1, 1, 3]) };
+    case "settle":
+      return { ...write, settle: randomUsage(rng) ?? { costUsd: 0 } };
+    case "wait": {
+      const [signal, steps] = [{ signals: [rng.pick(signals)] }, allNames.filter(() => rng.oneIn(3))];
+      const what = rng.pick([
+        {},
+        signal,
+        signal,
+        { signals },
+        { steps },
+        { ...signal, steps },
+        { question: name },
+        { question: name },
+      ]);
+      const until = rng.pick([{}, {}, { timeoutMs: rng.pick([0, 100, 1_000]) }, { deadlineMs: rng.pick([-5, 200]) }]);
+      return { ...write, wait: { ...what, ...until } };
+    }
+    case "call": {
+      const { queue, priority, maxRetries, tags, delayMs, expireAfterMs } = randomJob(rng);
+      // The payload tells `workflow-invariants.ts` that the job is not the callback of a batch.
+      const payload = rng.pick(['"child"', largeObject("child")]);
+      const job = { queue, payload, priority, maxRetries, tags, delayMs, expireAfterMs };
+      return { ...write, call: { job, detached: rng.oneIn(4) } };
+    }
+  }
+}
+
+/** Makes an update's versions and deadlines absolute, and drops its references to steps that the job does not have. */
+export function resolveUpdate(
+  spec: UpdateSpec,
+  job: Job | undefined,
+  nowMs: number,
+): Pick<StepUpdate, "steps" | "suspend"> {
+  const recorded = new Set(job?.steps.map(({ name }) => name));
+  const steps = spec.items.map(({ wait, afterVersion, ...write }) => {
+    const awaited = wait?.steps?.filter((name) => recorded.has(name) && name !== write.name);
+    if (!write.reserveUsd) recorded.add(write.name);
+    return {
+      ...write,
+      afterVersion: Math.max(0, (job?.stepsVersion ?? 0) + afterVersion),
+      wait: wait && { ...wait, steps: awaited, deadlineMs: wait.deadlineMs && nowMs + wait.deadlineMs },
+    };
+  });
+  const awaited = spec.suspend?.steps.filter((name) => recorded.has(name)) ?? [];
+  const count = Math.min(spec.suspend?.count ?? 0, awaited.length);
+  return { steps, suspend: awaited.length > 0 ? { steps: awaited, count } : undefined };
+}
