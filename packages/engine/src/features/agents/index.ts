@@ -405,6 +405,8 @@ function valuesToReplay(
     const isArchived = row === notLive && found !== undefined && archivedQueue(s, tenant, found.bytes, found.place);
     if (row < 0 && !isArchived) return [];
     source = replaySource(s, row < 0 ? new ArchivedJobReader().read(found!.bytes) : row, from);
+    // The archive is searched by sequence number, so it also finds a record for an ID with the wrong time.
+    if (!isRefusal(source) && source.job.createdMs !== id!.createdMs) return [];
   } catch (cause) {
     source = badMessage(cause);
   }
