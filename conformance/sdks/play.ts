@@ -49,6 +49,8 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   async browse(player, { id, token }) {
     player.page = await OutputPage.open(player.bed, String(id), String(token));
   },
+  /** Returns the base URL of the leader's REST API. A follower's virtual clock stands still, so nothing expires there. */
+  leaderApi: async ({ bed }) => (bed.isCluster ? (await bed.roles()).leader : bed).apiUrl,
   /** Returns what that page shows. */
   page: async ({ page }) => page?.shown,
   /** Waits for an event of the driver. */
@@ -242,7 +244,7 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
   const scope: Scope = {
     // The reason for which an ack, a release or a step of an unknown job is rejected, with any number of shards. A tenant
     // gets the same reason as for a finished job, so that it cannot learn when another tenant's job ends.
-    values: { unknownClaim: bed.namespace === undefined ? "NOT_FOUND" : "WRONG_STATE", api: bed.apiUrl },
+    values: { unknownClaim: bed.namespace === undefined ? "NOT_FOUND" : "WRONG_STATE" },
     nowMs: await bed.advance(0, false),
     // Large numbers test the server and not the driver, so one driver is enough.
     isLarge: proving && driver.name === "rest http/1.1",

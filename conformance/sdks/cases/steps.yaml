@@ -336,6 +336,7 @@
 - name: a token reads the output of one job until it expires
   tags: [sdk]
   steps:
+    - { leaderApi: {}, as: api }
     - { make: { queue: =q, is: completed }, as: job }
     - { make: { queue: =q, is: completed }, as: other }
     - { createJobToken: { id: $job.id, ttlMs: 600000 }, as: long }
@@ -343,7 +344,7 @@
     - { get: "${api}/jobs/${other.id}/output?follow=false&token=${long.token}", gives: { status: 403 } }
     - { createJobToken: { id: $job.id, ttlMs: 1000 }, as: short }
     - advance: 1001
-    - { get: "${api}/jobs/${job.id}/output?follow=false&token=${short.token}", gives: { status: 401 }, eventually: true }
+    - { get: "${api}/jobs/${job.id}/output?follow=false&token=${short.token}", gives: { status: 401 } }
 
 - name: a browser gets each entry once, although the worker is killed
   steps:
