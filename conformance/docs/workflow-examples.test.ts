@@ -66,7 +66,7 @@ test("every order is shipped, refunded or cancelled, and no provider acts twice"
 
 test("the agent's page shows each reply once, waits for approval, and stays within the budget", async () => {
   const { corvo, url, killWorkerAndLeader } = await startExample("agent");
-  await corvo.budgets.set("queue", "support", { dailyUsd: 0.15 });
+  await corvo.budgets.set({ queue: "support" }, { dailyUsd: 0.15 });
   const browser = await chromium.launch(launchOptions());
   cleanUps.push(() => browser.close());
   const page = await browser.newPage();

@@ -74,14 +74,9 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   AckBatch: async () => ({ items: [await agent()] }),
   Fail: active,
   Release: active,
-  WriteSteps: async () => {
-    const { job_id, fence } = await rest.take((await pending()).queue, 60);
-    return { updates: [{ jobId: job_id, fence: BigInt(fence), steps: [{ name: "step", run: {} }] }] };
-  },
-  SignalJob: async () => ({ jobId: (await pending()).jobId, name: "signal" }),
   Heartbeat: async () => ({ jobs: { [(await active()).jobId]: {} }, worker: { workerId: fresh() } }),
   AppendOutput: async () => ({ chunks: [{ ...(await lease()), entries: [{ kind: OutputKind.TEXT }] }] }),
-  WriteSteps: async () => ({ updates: [{ ...(await lease()), steps: [{ name: "step" }] }] }),
+  WriteSteps: async () => ({ updates: [{ ...(await lease()), steps: [{ name: "step", run: {} }] }] }),
   SignalJob: async () => ({ ...(await active()), name: "paid" }),
   Fetch: worker,
   FetchBatch: worker,
