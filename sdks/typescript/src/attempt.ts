@@ -1,10 +1,10 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
 import type { Delivery, JobContext } from "./delivery.js";
+import { scopes } from "./job-scope.js";
 import { type Middleware, through } from "./middleware.js";
 import { Outcome, type Verdict, verdictOn } from "./outcome.js";
 import { type StandardSchema, validated } from "./schema.js";
-import { StepFailed } from "./steps/api.js";
-import { scopes } from "./steps/scope.js";
+import { StepFailed } from "./step-api.js";
 import { inTrace, isTracing } from "./trace.js";
 
 /**

@@ -18,7 +18,7 @@ import type { Verdict } from "./outcome.js";
 import { Prefetch } from "./prefetch.js";
 import { newRequestId } from "./requests.js";
 import { jitteredMs, pause } from "./retry.js";
-import { StepBackend } from "./steps/backend.js";
+import { StepBackend } from "./step-backend.js";
 import type { ReleaseOptions } from "./work-calls.js";
 import type { ResolvedWorkerOptions, WorkerEvent } from "./worker-options.js";
 

@@ -4,14 +4,14 @@ import type { Handler, Handling } from "./attempt.js";
 import type { CommitOptions, Committed } from "./commit.js";
 import { CorvoError, isLeaseLost } from "./errors.js";
 import type { FetchedJob } from "./fetched-job.js";
+import { currentStep } from "./job-scope.js";
 import { type LimitReport, withCharge, withPause } from "./limit-reports.js";
 import type { Ending, Verdict } from "./outcome.js";
-import type { OutputCalls, StepCalls } from "./steps/api.js";
-import type { StepBackend } from "./steps/backend.js";
-import * as calls from "./steps/calls.js";
-import { Execution } from "./steps/execution.js";
-import { Output, OutputWriter } from "./steps/output.js";
-import { currentStep } from "./steps/scope.js";
+import { Output, OutputWriter } from "./output-writer.js";
+import type { OutputCalls, StepCalls } from "./step-api.js";
+import type { StepBackend } from "./step-backend.js";
+import * as calls from "./step-calls.js";
+import { Execution } from "./step-execution.js";
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
 export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {

@@ -1,6 +1,6 @@
 // Turns whatever a handler threw into the message and stack trace that the server stores.
 import { inspect, types } from "node:util";
-import { StepFailed } from "./steps/api.js";
+import { StepFailed } from "./step-api.js";
 
 /** The server truncates longer text. */
 const textLengthMax = 64 * 1024;

@@ -22,8 +22,8 @@ import { decodeOutputEntry, type JobSteps, type OutputEntry } from "./job-record
 import { exactJson, jsonText } from "./json.js";
 import type { LimitReport } from "./limit-reports.js";
 import type { Verdict } from "./outcome.js";
-import { StepBackend } from "./steps/backend.js";
-import { InMemorySteps, type StepInputs } from "./steps/in-memory.js";
+import { StepBackend } from "./step-backend.js";
+import { InMemorySteps, type StepInputs } from "./steps-in-memory.js";
 import type { Artifact } from "./types.gen.js";
 import type { Worker } from "./worker.js";
 

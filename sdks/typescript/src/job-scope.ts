@@ -1,7 +1,7 @@
 // Tells loggers and step calls which job and step their caller belongs to. Before Node 24, `AsyncLocalStorage` slows down
 // every promise of the process, so a handler gets a scope only inside a step, or if a logger needs it.
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { Delivery } from "../delivery.js";
+import type { Delivery } from "./delivery.js";
 
 /** One execution of a step's function, or the part of a handler that is outside of steps. */
 export interface Scope {

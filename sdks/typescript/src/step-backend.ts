@@ -10,12 +10,12 @@ import {
   type StepUpdateResult,
   type StepUpdateSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
-import type { CorvoClient } from "../client.js";
-import { CorvoError, toCorvoError } from "../errors.js";
-import { jitteredMs, pause } from "../retry.js";
 import { Batcher } from "./batcher.js";
-import { RecordCache } from "./records.js";
-import { outsideOfJobs } from "./scope.js";
+import type { CorvoClient } from "./client.js";
+import { CorvoError, toCorvoError } from "./errors.js";
+import { outsideOfJobs } from "./job-scope.js";
+import { jitteredMs, pause } from "./retry.js";
+import { RecordCache } from "./step-records.js";
 
 type Update = MessageInitShape<typeof StepUpdateSchema>;
 type Chunk = MessageInitShape<typeof OutputChunkSchema>;

@@ -1,15 +1,15 @@
 // Buffers the output of one delivery and sends it in order. Output never fails a job, so nothing here throws: whatever
 // cannot be stored is replaced by a warning.
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
-import type { Delivery } from "../delivery.js";
-import { type CorvoError, isLeaseLost } from "../errors.js";
-import { describe } from "../failure.js";
-import type { LogLevel } from "../job-records.js";
-import { jsonText } from "../json.js";
-import type { OutputCalls } from "./api.js";
-import { isServerFull } from "./backend.js";
 import { itemBytesMin, takeBatch, totalBytes } from "./batcher.js";
-import { currentStep } from "./scope.js";
+import type { Delivery } from "./delivery.js";
+import { type CorvoError, isLeaseLost } from "./errors.js";
+import { describe } from "./failure.js";
+import type { LogLevel } from "./job-records.js";
+import { currentStep } from "./job-scope.js";
+import { jsonText } from "./json.js";
+import type { OutputCalls } from "./step-api.js";
+import { isServerFull } from "./step-backend.js";
 
 const entryBytesMax = 64 * 1024;
 /** Text of this length fits into an entry, because a UTF-16 unit takes at most 3 bytes. */

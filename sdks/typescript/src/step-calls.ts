@@ -2,15 +2,14 @@
 // written it, waits until the record has finished, and returns what the record says.
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { checkedDelayMs, checkedList, checkedText, checkedType, validDate } from "../conversions.js";
-import { CorvoError } from "../errors.js";
-import type { AnyJob } from "../job.js";
-import { enqueueOptionNames } from "../job-options.js";
-import { parseExactly } from "../json.js";
-import { checkOptions } from "../option-names.js";
-import { checkedRequests } from "../requests.js";
-import { type StandardSchema, validated } from "../schema.js";
-import { traced } from "../work-calls.js";
+import { checkedDelayMs, checkedList, checkedText, checkedType, validDate } from "./conversions.js";
+import { CorvoError } from "./errors.js";
+import type { AnyJob } from "./job.js";
+import { enqueueOptionNames } from "./job-options.js";
+import { parseExactly } from "./json.js";
+import { checkOptions } from "./option-names.js";
+import { checkedRequests } from "./requests.js";
+import { type StandardSchema, validated } from "./schema.js";
 import {
   type Approval,
   type Child,
@@ -22,10 +21,11 @@ import {
   type WaitForOptions,
   type WaitOptions,
   type Winner,
-} from "./api.js";
-import { type Execution, stepChanged, type Until } from "./execution.js";
-import type { StepWrite } from "./journal.js";
-import { runStep } from "./run-step.js";
+} from "./step-api.js";
+import { type Execution, stepChanged, type Until } from "./step-execution.js";
+import { runStep } from "./step-function.js";
+import type { StepWrite } from "./step-journal.js";
+import { traced } from "./work-calls.js";
 
 /** What the body of a step call works with. */
 export interface Call {

@@ -1,10 +1,10 @@
 // The calls with which a handler uses durable steps and writes output, as applications see them.
-import type { Usage } from "../agent.js";
-import { CorvoError } from "../errors.js";
-import type { JobDefinition, JobId } from "../job.js";
-import type { EnqueueOptions } from "../job-options.js";
-import type { LogLevel } from "../job-records.js";
-import type { StandardSchema } from "../schema.js";
+import type { Usage } from "./agent.js";
+import { CorvoError } from "./errors.js";
+import type { JobDefinition, JobId } from "./job.js";
+import type { EnqueueOptions } from "./job-options.js";
+import type { LogLevel } from "./job-records.js";
+import type { StandardSchema } from "./schema.js";
 
 /**
  * The durable steps of a job. Each step has a name of up to 255 bytes that is unique within the job. After a wait or a

@@ -1,11 +1,11 @@
 // The step calls and the output of a handler, run by `work` without a server.
 import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { z } from "../../type-tests/zod.js";
-import { captureConsole, defineJob, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "../index.js";
-import { gate } from "../testing/events.js";
-import { recorder, work } from "../without-server.js";
-import { RecordCache, Records } from "./records.js";
+import { z } from "../type-tests/zod.js";
+import { captureConsole, defineJob, type JobContext, jobLogStream, outcome, StepFailed, Worker } from "./index.js";
+import { RecordCache, Records } from "./step-records.js";
+import { gate } from "./testing/events.js";
+import { recorder, work } from "./without-server.js";
 
 type Program = (job: JobContext) => unknown;
 const workerFor = (program: Program) => new Worker(recorder()).handle("q", (_, job) => program(job));

@@ -2,9 +2,9 @@
 // of the event loop if fewer than two requests are in flight, and otherwise with the next request.
 import { setImmediate } from "node:timers";
 import type { FrameError } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type CorvoError, isAboutContent } from "../errors.js";
-import { errorOf } from "../frames.js";
-import { outsideOfJobs } from "./scope.js";
+import { type CorvoError, isAboutContent } from "./errors.js";
+import { errorOf } from "./frames.js";
+import { outsideOfJobs } from "./job-scope.js";
 
 const requestsInFlightMax = 2;
 /** This is half of the server's limit, so that a busy worker prepares one request while the server executes another. */

@@ -2,11 +2,11 @@
 // in order, and the writes of parallel branches that queue up meanwhile share the next update.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { StepRecord, StepWriteSchema } from "@corvo/gen/corvo/v1/step_pb.js";
-import type { Delivery } from "../delivery.js";
-import { CorvoError, isLeaseLost } from "../errors.js";
-import { bytesAtMost } from "../message-size.js";
 import { itemBytesMin, takeBatch, totalBytes } from "./batcher.js";
-import { type Changes, Records } from "./records.js";
+import type { Delivery } from "./delivery.js";
+import { CorvoError, isLeaseLost } from "./errors.js";
+import { bytesAtMost } from "./message-size.js";
+import { type Changes, Records } from "./step-records.js";
 
 export type StepWrite = MessageInitShape<typeof StepWriteSchema> & { name: string };
 

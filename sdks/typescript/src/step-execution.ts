@@ -3,13 +3,13 @@
 // which means that its calls never settle. That takes effect only once no step is running, so no finished work is lost.
 import { setImmediate } from "node:timers";
 import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import type { Delivery } from "../delivery.js";
-import { CorvoError, isAboutContent } from "../errors.js";
-import { describe } from "../failure.js";
-import type { Verdict } from "../outcome.js";
-import { StepFailed } from "./api.js";
-import { Journal } from "./journal.js";
-import { currentStep } from "./scope.js";
+import type { Delivery } from "./delivery.js";
+import { CorvoError, isAboutContent } from "./errors.js";
+import { describe } from "./failure.js";
+import { currentStep } from "./job-scope.js";
+import type { Verdict } from "./outcome.js";
+import { StepFailed } from "./step-api.js";
+import { Journal } from "./step-journal.js";
 
 /** Why a handler was abandoned. */
 interface Halt {

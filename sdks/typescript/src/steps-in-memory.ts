@@ -14,9 +14,9 @@ import {
   WaitTrigger,
 } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { EnqueueRequest, UsageReport } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkedList } from "../conversions.js";
-import { decodeSteps, type JobSteps } from "../job-records.js";
-import { jsonText } from "../json.js";
+import { checkedList } from "./conversions.js";
+import { decodeSteps, type JobSteps } from "./job-records.js";
+import { jsonText } from "./json.js";
 
 /** What a job under test receives from the outside world. */
 export interface StepInputs {

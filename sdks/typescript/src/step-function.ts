@@ -1,16 +1,16 @@
 // Runs the function of one step: it reserves the step's budget, calls the function, and records what happened.
-import { type Usage, usageReport } from "../agent.js";
-import { verdictOnError } from "../attempt.js";
-import type { Delivery } from "../delivery.js";
-import { CorvoError } from "../errors.js";
-import { describe } from "../failure.js";
-import { jsonText } from "../json.js";
-import { checkOptions } from "../option-names.js";
-import { Outcome } from "../outcome.js";
-import { StepFailed, type StepRun } from "./api.js";
-import type { Execution } from "./execution.js";
-import { OutputWriter } from "./output.js";
-import { scopes } from "./scope.js";
+import { type Usage, usageReport } from "./agent.js";
+import { verdictOnError } from "./attempt.js";
+import type { Delivery } from "./delivery.js";
+import { CorvoError } from "./errors.js";
+import { describe } from "./failure.js";
+import { scopes } from "./job-scope.js";
+import { jsonText } from "./json.js";
+import { checkOptions } from "./option-names.js";
+import { Outcome } from "./outcome.js";
+import { OutputWriter } from "./output-writer.js";
+import { StepFailed, type StepRun } from "./step-api.js";
+import type { Execution } from "./step-execution.js";
 
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
 const usageNames = Object.fromEntries([...amounts, "model", "provider"].map((name) => [name, true] as const));

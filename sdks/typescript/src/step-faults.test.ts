@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { StepKind, type StepService, StepState, type StepUpdate } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, test, vi } from "vitest";
-import type { JobContext, WorkerOptions } from "../index.js";
-import { during, gate } from "../testing/events.js";
-import { leased, make, serving } from "../testing/fake-worker.js";
+import type { JobContext, WorkerOptions } from "./index.js";
+import { during, gate } from "./testing/events.js";
+import { leased, make, serving } from "./testing/fake-worker.js";
 
 const finished = (name: string, kind = StepKind.RUN) => ({ name, kind, state: StepState.COMPLETED });
 
