@@ -147,6 +147,8 @@ export interface JobHooks {
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
   /** The job has failed for good. Returns a reason if the job is to be held instead of dying. */
   holdFailedJob(s: State, row: number): string | undefined;
+  /** A job that was held instead of dying is going to run again. */
+  failedJobReleased(s: State, row: number): void;
   /** Returns true if a held job can be cancelled. Other held jobs must be approved, rejected or deleted. */
   mayCancelHeldJob(s: State, row: number): true | undefined;
   /** Returns why a held job cannot be approved or sent back for revision. */
@@ -310,6 +312,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   recordAck: "job",
   handleAck: "job",
   holdFailedJob: "job",
+  failedJobReleased: "job",
   mayCancelHeldJob: "job",
   admitApproval: "job",
   approved: "job",

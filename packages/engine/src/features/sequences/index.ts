@@ -84,15 +84,11 @@ export const sequences = defineFeature({
     },
     mayCancelHeldJob: (s, row) => memberOf(s, row).hasFailed || undefined,
     approved(s, row) {
-      const member = memberOf(s, row);
-      if (!member.hasFailed) return;
-      member.hasFailed = false;
+      if (!releaseFailedJob(s, row)) return;
       updateFacts(s, row, { attemptsBefore: 0 });
       s.jobs.setAttempt(row, 0);
     },
-    revised(s, row) {
-      memberOf(s, row).hasFailed = false;
-    },
+    revised: (s, row) => void releaseFailedJob(s, row),
     admitMove(s, row) {
       if (s.jobs.state(row) !== JobState.active) return undefined;
       const message = `Job "${s.jobId(row)}" cannot be moved while it is running, because it belongs to a sequence. Wait until the attempt has finished, or hold the job first.`;
@@ -115,6 +111,15 @@ export const sequences = defineFeature({
     check: checkSequences,
   },
 });
+
+/** Prepares a job that `hold_on_failure` has held to run again. Returns false if the job is held for another reason. */
+function releaseFailedJob(s: State, row: number): boolean {
+  const member = memberOf(s, row);
+  if (!member.hasFailed) return false;
+  member.hasFailed = false;
+  s.hooks.failedJobReleased.each(s.jobs.flags(row), s, row);
+  return true;
+}
 
 /** Reads a request's `flow.sequence`, if it has one. The result is valid until the next call. */
 function optionsOf({ buf, hasFlow, flowStart, flowEnd }: EnqueueRequestReader): SequenceReader | undefined {

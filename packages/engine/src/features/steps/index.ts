@@ -17,7 +17,7 @@ import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { readStep } from "./records.js";
-import { clearSteps, retryRefusal, reviveSteps } from "./retry.js";
+import { clearSteps, removeUnhandledFailures, retryRefusal, reviveSteps } from "./retry.js";
 import {
   findJournal,
   findRun,
@@ -75,6 +75,7 @@ export const steps = defineFeature({
       if (run !== undefined) cancelOpenSteps(run);
     },
     jobRemoved: (s, row) => findJournal(s, row)?.remove(),
+    failedJobReleased: removeUnhandledFailures,
     admitRetry: retryRefusal,
     revived: (s, row, _request, job) => reviveSteps(s, row, job),
     restoredFromBackup(s) {

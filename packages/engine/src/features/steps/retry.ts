@@ -13,8 +13,19 @@ import { isReference, parseReference } from "../../core/tables/value-reference.j
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { cancelOpenSteps } from "./calls.js";
-import { addSignal, insertStep, nameOf, timestampMs } from "./records.js";
-import { findOrAddRun, type Run, signalTable, startEpoch, stepsOf, stepTable, usesSteps } from "./tables.js";
+import { addSignal, insertStep, nameOf, readStep, timestampMs, workOfRow } from "./records.js";
+import {
+  findOrAddRun,
+  findRun,
+  type Run,
+  type Step,
+  signalTable,
+  startEpoch,
+  stepsOf,
+  stepTable,
+  unlink,
+  usesSteps,
+} from "./tables.js";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -39,8 +50,17 @@ function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): 
     return (r) => r.finishedVersion === from || r.afterVersion >= from;
   }
   if (fromStart || job.state === JobState.completed) return () => true;
+  return selectUnhandledFailures(steps);
+}
+
+function selectUnhandledFailures(steps: Uint8Array[]): (r: StepRecordReader) => boolean {
   const followedUpTo = steps.reduce((max, bytes) => Math.max(max, record.read(bytes).afterVersion), 0);
   return (r) => r.state === StepState.FAILED && r.finishedVersion > followedUpTo;
+}
+
+/** A race must be decided again if its winner runs again. The winner finished earlier, so it was removed earlier. */
+function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boolean {
+  return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
 }
 
 /** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
@@ -53,9 +73,7 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   for (const bytes of steps) {
     const r = record.read(bytes);
     const triggerName = textOf(bytes, r.triggerNameStart, r.triggerNameEnd);
-    // A race must be decided again if its winner runs again. The winner finished earlier, so it has been seen.
-    const hasLostWinner = r.trigger === WaitTrigger.STEP && removed.has(triggerName);
-    if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner) {
+    if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
       run.journal.version = r.finishedVersion;
       insertStep(run, nameOf(r), bytes);
       continue;
@@ -73,15 +91,39 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   }
 }
 
+/** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
+export function removeUnhandledFailures(s: State, row: number): void {
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  const steps = stepsOf(s, run.journal);
+  s.work.archivedBytes += steps.length * workOfRow;
+  const isRepeated = selectUnhandledFailures(steps.map(({ bytes }) => bytes));
+  const removed = new Set<string>();
+  const repeated: Step[] = [];
+  for (const step of steps) {
+    const r = readStep(step);
+    if (!isRepeated(r) && !hasLostWinner(r, removed)) continue;
+    removed.add(nameOf(r));
+    repeated.push(step);
+  }
+  if (repeated.length > 0) removeSteps(run, repeated);
+}
+
 /** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */
 export function clearSteps(run: Run): void {
-  const { s, row, journal } = run;
   cancelOpenSteps(run);
-  for (const step of stepsOf(s, journal)) {
+  removeSteps(run, stepsOf(run.s, run.journal));
+}
+
+/** Removes finished steps, and invalidates the job's cursors. */
+function removeSteps({ s, row, journal }: Run, steps: Step[]): void {
+  for (const step of steps) {
     releaseValues(s, row, referencesOfOwnedRecord(stepTable, step));
+    journal.lastStep = unlink(s, stepTable, journal.lastStep, step);
     journal.size -= step.size;
+    journal.steps--;
     step.remove();
   }
-  journal.lastStep = journal.steps = journal.version = 0;
+  journal.version = stepTable.bySerial(s, journal.lastStep)?.version ?? 0;
   startEpoch(s, journal);
 }
