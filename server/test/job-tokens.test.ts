@@ -110,6 +110,15 @@ describe.each([oneShard, apart])("$name", (layout) => {
     ).toBe(403);
   });
 
+  test("a token cannot send values that would leave no room for its job's steps", async () => {
+    const job = await runningJob(app);
+    const holder = browser.with(as(await job.token({ signals: ["say"] })));
+    const signal = (length: number) => ({ job_id: job.id, name: "say", value: "x".repeat(length) });
+    expect((await holder.post("signals", signal(4094))).status).toBe(200);
+    expect((await holder.post("signals", signal(4095))).json.reason).toBe("TOO_LARGE");
+    expect((await app.post("signals", signal(4095))).status).toBe(200);
+  });
+
   test.each(["expires", "loses its key"])("a stream closes when its token %s", async (what) => {
     const job = await runningJob(app);
     const key = await newKey("worker");

@@ -4,10 +4,17 @@ import { isMessage } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { SignalJobRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted } from "@corvo/protocol";
+import { rejected } from "@corvo/transport";
 import { checkTokenJob } from "../../auth/job-tokens.js";
 import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
 import { callIn } from "../../util/call-context.js";
+
+/**
+ * Unread signals and steps share one size limit, and a job dies when its next step does not fit. With values of this
+ * size, a browser's unread signals can take only about half of the limit.
+ */
+const valueBytesMax = 4096;
 
 export const tokenSignals: Interceptor = (next) => (request) => {
   const { message } = request;
@@ -20,6 +27,12 @@ export const tokenSignals: Interceptor = (next) => (request) => {
   if (!who.token.signals.includes(message.name))
     throw forbidden(
       `This token may not send the signal ${quoted(message.name)}. List it in "signals" when you create the token.`,
+    );
+  if (Buffer.byteLength(message.valueJson) > valueBytesMax)
+    throw rejected(
+      "TOO_LARGE",
+      `A job token can send a value of at most ${valueBytesMax} bytes. Send a larger value from your server, with an API key.`,
+      { field: "value_json" },
     );
   // A namespace shares its request IDs, so a browser could otherwise take one that the application is going to use.
   if (message.requestId !== "")
