@@ -12,8 +12,8 @@ import {
   encodeEnqueueBatchRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, limits, Verb } from "@corvo/protocol";
+import { FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandFlags, formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { encode } from "../src/core/tables/bytes.js";
@@ -131,6 +131,25 @@ test("a signal that wakes a job is accepted even if the job or the memory has no
   expect(bench.write(job, ["wait:w:go"], { suspend: { steps: ["w"] } }).state).toBe("scheduled");
   bench.apply(signalCommand(job.jobId, "go"));
   expect(bench.job(job.jobId)?.state).toBe(JobState.pending);
+});
+
+test("a namespace that is low on disk cannot store large results or signals, and its output stops growing", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const apply = (command: CommandGiven) => bench.apply({ ...command, flags: commandFlags.lowDisk });
+  const [large, small] = [json(1024), json(1023)];
+  bench.write(job, [`run:resent:${large}`]);
+  const words = [`run:large:${large}`, `run:small:${small}`, `run:resent:${large}`];
+  const { bytes } = apply(writeCommand(words.map((word) => ({ ...job, steps: [parseWrite(word)] }))));
+  const { results } = fromBinary(WriteStepsResponseSchema, bytes!);
+  expect(results.map(({ error, state }) => error?.reason ?? state)).toEqual(["DISK_FULL", "active", "active"]);
+  expect(apply(signalCommand(job.jobId, "s", large)).refusal?.reason).toBe("DISK_FULL");
+  expect(apply(signalCommand(job.jobId, "s", small)).refusal).toBeUndefined();
+
+  const body = encode(HeartbeatRequestSchema, { jobs: { [job.jobId]: { streamDelta: json(20_000) } } });
+  times(3, () => apply({ verb: Verb.HEARTBEAT, body }));
+  const { pages } = bench.engine.liveOutput(parseJobId(job.jobId)!, 0)!;
+  expect(pages.flatMap((page) => page.read()).map(({ seq }) => seq)).toEqual([3n]);
 });
 
 test("a request that is too much work for one command continues in another", () => {

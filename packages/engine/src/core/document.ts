@@ -400,6 +400,11 @@ export function growthRefusal(
   return textRefusal(s, row, `${field}_json`, inMemory, end - start);
 }
 
+/** Returns an error if a new text of this size would be stored on a disk on which its namespace has no room. */
+export function newValueRefusal(s: State, row: number, field: string, bytes: number): Refusal | undefined {
+  return bytes >= valueBytesMin && isLowOnDisk(s) ? diskShareRefusal(s, row, field) : undefined;
+}
+
 function diskShareRefusal(s: State, row: number, field: string): Refusal {
   const name = s.namespaceNames[s.queueOfJob(row).namespace];
   const message = `Namespace ${name} has used up its share of the disk, so ${field} cannot grow. Send a smaller value, delete some of its jobs, or enlarge the disk.`;

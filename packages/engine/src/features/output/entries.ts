@@ -27,8 +27,8 @@ export const blocks = defineTable({ kind: 42, owner: "job", valueFields: [Output
 
 /** A tail of this size becomes a block. Each append rewrites the tail, and each block takes about 220 bytes of memory. */
 const tailBytesMax = 4096;
-/** When memory is low, a job's output can still grow to this size. Beyond it, new entries replace old ones. */
-const lowMemoryBytesMax = 32 * 1024;
+/** When memory or disk space is low, a job's output can still grow to this size. Beyond it, new entries replace old ones. */
+const lowSpaceBytesMax = 32 * 1024;
 
 const entryTag = (ReadOutputResponseSchema.field.entries.number << 3) | 2;
 const entries = new Writer(2 * tailBytesMax);
@@ -42,12 +42,14 @@ export class OutputWriter {
   constructor(
     private readonly s: State,
     private readonly row: number,
+    isDiskLow = false,
   ) {
     if (oldestOwnedRecord(s, tails, row)?.read(tail) === undefined) tail.read(noBytes);
     putRaw(entries.reset(), tail.buf, tail.entriesStart, tail.entriesEnd);
-    this.blockBytesMax = hasRoomForData(s, s.queueOfJob(row).namespace)
-      ? limits.outputBytesMax
-      : Math.max(lowMemoryBytesMax, tail.blockBytes);
+    this.blockBytesMax =
+      !isDiskLow && hasRoomForData(s, s.queueOfJob(row).namespace)
+        ? limits.outputBytesMax
+        : Math.max(lowSpaceBytesMax, tail.blockBytes);
   }
 
   /** Whether the job's worker has sent nothing yet under the current lease. */

@@ -3,7 +3,7 @@
 
 import { type OutputChunk, type OutputEntry, OutputKind, OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
-import { readDocument } from "../../core/document.js";
+import { isLowOnDisk, readDocument } from "../../core/document.js";
 import { command, defineFeature } from "../../core/feature.js";
 import { findClaimedJob, notFound } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -29,10 +29,10 @@ export const output = defineFeature({
     progressReported(s, row, progress) {
       const { buf, progressJsonStart, progressJsonEnd } = readDocument(s, row);
       if (sameBytes(progress, 0, progress.length, buf, progressJsonStart, progressJsonEnd)) return;
-      new OutputWriter(s, row).add({ kind: OutputKind.PROGRESS, dataJson: progress }).save();
+      new OutputWriter(s, row, isLowOnDisk(s)).add({ kind: OutputKind.PROGRESS, dataJson: progress }).save();
     },
     textStreamed(s, row, text) {
-      const writer = new OutputWriter(s, row);
+      const writer = new OutputWriter(s, row, isLowOnDisk(s));
       const end = cutText(text, 0, text.length, limits.outputEntryBytesMax);
       writer.add({ kind: OutputKind.TEXT, text: text.subarray(0, end), reset: writer.isNewLease });
       writer.receive(0);
@@ -55,7 +55,7 @@ function appendChunk(s: State, { jobId, fence, offset, entries }: OutputChunk): 
   if (typeof row !== "number") return row;
   const refusal = entries.map(entryRefusal).find((one) => one !== undefined);
   if (refusal !== undefined) return refusal;
-  const writer = new OutputWriter(s, row);
+  const writer = new OutputWriter(s, row, isLowOnDisk(s));
   const alreadyStored = Math.max(0, writer.receive(offset + entries.length) - offset);
   for (const { kind, step, text, dataJson, level, reset } of entries.slice(alreadyStored))
     writer.add({ kind, step, text, dataJson, reset, level: level || (kind === OutputKind.LOG ? "info" : "") });

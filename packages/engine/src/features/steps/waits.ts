@@ -3,6 +3,7 @@
 import { type StepRecordInit, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { type SignalJobRequest, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { newValueRefusal } from "../../core/document.js";
 import type { Answer } from "../../core/hooks.js";
 import { dataRefusal } from "../../core/memory.js";
 import { tooMany } from "../../core/quotas.js";
@@ -92,7 +93,9 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
   const known = findRun(s, row);
   const wait = known && oldestWait(known, `signal:${name}`, (one) => isInTime(known, one));
   if (!hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
-  const refusal = wait === undefined ? unreadRefusal(s, row, known) : undefined;
+  const refusal =
+    newValueRefusal(s, row, "value_json", value.length) ??
+    (wait === undefined ? unreadRefusal(s, row, known) : undefined);
   if (refusal !== undefined) return refusal;
   s.emitJobEvent(EventType.signalled, row);
   s.setEventData({ name });

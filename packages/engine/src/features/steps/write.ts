@@ -18,7 +18,7 @@ import {
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isRefusal, limits, putFrameError, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, type Command, isWorkSpent } from "../../core/command.js";
-import { readDocument } from "../../core/document.js";
+import { newValueRefusal, readDocument } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
 import { findClaimedJob, notFound, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -202,7 +202,10 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
     if (known?.kind === kind && !isOpenRun(known)) continue;
     if (known === undefined) count++;
     size += write.size;
-    const refusal = writeRefusal(s, write, known?.kind ?? kind, lookUp) ?? limitRefusal(run, count, size);
+    const refusal =
+      writeRefusal(s, write, known?.kind ?? kind, lookUp) ??
+      limitRefusal(run, count, size) ??
+      newValueRefusal(s, row, "steps", write.outcome?.result.length ?? 0);
     if (refusal !== undefined)
       return { ...refusal, message: `Step ${quoted(name)}: ${refusal.message}`, field: `steps[${i}]` };
     written.set(name, { kind, isOpen: write.outcome === undefined });
