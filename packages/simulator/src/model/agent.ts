@@ -4,6 +4,7 @@ import { nanos } from "./budgets.js";
 import type { AckItem, Agent, CommandOf, IterationRecord, Outcome } from "./command.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import type { Handlers, Job, State } from "./state.js";
+import { rewindSteps } from "./steps.js";
 
 export const agentCommands: Handlers = { revise, setPolicy };
 
@@ -104,6 +105,7 @@ function revise(state: State, command: CommandOf<"revise">): Outcome {
   job.note = note;
   job.revisions++;
   job.attemptsBefore = job.attempt;
+  if (job.holdsUpSequence) rewindSteps(job, {});
   job.holdReason = "";
   state.releaseHeld(job);
   return { kind: "done", status: job.state };

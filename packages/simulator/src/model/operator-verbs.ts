@@ -113,7 +113,10 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
   },
   approve(state, job) {
     if (job.budgetHold) job.overruled = true;
-    if (job.holdsUpSequence) Object.assign(job, { attempt: 0, attemptsBefore: 0 });
+    if (job.holdsUpSequence) {
+      job.attempt = job.attemptsBefore = 0;
+      rewindSteps(job, {});
+    }
     job.holdReason = "";
     state.releaseHeld(job);
     return job.state;
