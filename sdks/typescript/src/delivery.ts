@@ -15,6 +15,8 @@ import { Execution } from "./step-execution.js";
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
 export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
+  /** The job's ID. */
+  readonly id: string;
   /** The job, with its ID, attempt number, tags, flow and last checkpoint. */
   readonly job: FetchedJob<Payload>;
   /**
@@ -103,6 +105,10 @@ export class Delivery implements JobContext {
     private readonly onLost: (delivery: Delivery) => void,
     readonly fetchedAtMs = 0,
   ) {}
+
+  get id(): string {
+    return this.job.id;
+  }
 
   get fence(): number {
     return this.job.fence;
