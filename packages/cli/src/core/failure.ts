@@ -140,6 +140,7 @@ const lists: Readonly<Record<string, string>> = {
 const ofJobs = new Set(["jobs", "ack", "fail", "release"]);
 
 function notFoundHint({ path, field }: ErrorResponse): string | undefined {
+  if (field === "from_step") return undefined; // The job exists, and the message says how to list its steps.
   const [place] = path.replace(/^\/api\/v1\/(auth\/)?/, "").split(/[/?]/);
   const list = lists[field] ?? lists[place];
   if (list) return `list them with: ${list}`;

@@ -144,7 +144,7 @@ function retry(s: State, c: Command): Refusal | undefined {
     const queue = revive(s, c);
     s.events.add(EventType.retried, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
   } else if (fromStep !== "" || fromStart) {
-    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first.`;
+    const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first. If it is a child job, that also fails its parent's step.`;
     return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
   } else if (
     state === JobState.scheduled ||
