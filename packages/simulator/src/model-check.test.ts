@@ -10,7 +10,7 @@ import { randomStepProgram } from "./program-steps.js";
 
 const steps = 120;
 /** A small set of programs that together have all the outcomes below. */
-const fixedSeeds = [1, 2, 6, 8, 10, 13, 18, 20, 27, 28, 32, 34, 36, 40];
+const fixedSeeds = [1, 2, 6, 8, 10, 12, 13, 18, 20, 27, 28, 32, 34, 36, 40, 48, 67];
 
 /** Outcomes that the programs must have three times. */
 const usual = [

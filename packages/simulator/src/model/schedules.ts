@@ -281,7 +281,7 @@ function run(state: State, schedule: Schedule, slotMs: number): void {
   const { content, last, bufferedMs } = schedule;
   if (!hasLiveJob(state, schedule) || content.overlap === "allow") return runSlot(state, schedule, slotMs);
   if (content.overlap === "cancel_previous") {
-    if (last!.state !== "held" && last!.queue === content.job.queue) cancelJob(state, last!);
+    if ((last!.state !== "held" || last!.isAsking) && last!.queue === content.job.queue) cancelJob(state, last!);
     return runSlot(state, schedule, slotMs);
   }
   if (content.overlap === "buffer_one" && bufferedMs === undefined) schedule.bufferedMs = slotMs;
