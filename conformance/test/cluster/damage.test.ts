@@ -1,6 +1,12 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { systemClock } from "@corvo/protocol";
+import { TlsLinks } from "@corvo/raft";
+import { buildLevels } from "@corvo/replica";
 import { beforeEach, expect, test } from "vitest";
+import { clusterKeys, readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
+import { PeerHttp } from "../../../server/src/cluster/peer-http.js";
+import { askToRejoin } from "../../../server/src/cluster/readmit.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { serve } from "../../../server/test/harness.js";
 import { spawnServer } from "../../../server/test/process.js";
@@ -99,6 +105,27 @@ test("a node with a shortened log does not elect a leader that lacks its jobs, a
   expect(damaged.process.lines.join("\n")).toMatch(rejoined);
   const { jobs } = (await intact.rest.post("jobs/bulk-get", { job_ids: ids })).json;
   expect(jobs.map(({ id }: { id: string }) => id).sort()).toEqual(ids.sort());
+});
+
+test("a node that crashes after it has applied its own replacement completes the rejoin", async () => {
+  const nodes = await threeVoters(undefined, documentedWithoutSearch);
+  // A follower applies its replacement only if it wins a race, but a leader always does.
+  const node = await leaderOf(nodes);
+  const id = await complete(node);
+  const file = (await readClusterFile(dataDirOf(node)))!;
+  const { clusterId, member: former, peerAddress } = file;
+  const name = `node-${nodes.indexOf(node) + 1}`;
+  const member = { id: 77, name, peerAddress, clientUrl: node.url, version: "1", engineLevelMax: buildLevels.max };
+  const http = new PeerHttp(new TlsLinks({ credentials: { keys: clusterKeys([], file) } }), systemClock);
+  await until(async () => (await askToRejoin(http, peerAddress, { clusterId, former, member })).accepted);
+  await http.close();
+  await node.process.exit;
+
+  await writeClusterFile(dataDirOf(node), { ...file, rejoin: { member: member.id, reason: "damage", hidden: false } });
+  await node.start();
+  await expect.poll(() => node.process.lines.join("\n")).toMatch(rejoined);
+  await healed(nodes);
+  expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });
 });
 
 // In `npm test`, the simulator covers other kinds of damage.

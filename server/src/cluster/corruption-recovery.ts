@@ -78,7 +78,7 @@ export class CorruptionRecovery {
   };
 
   /**
-   * Call this when the other nodes no longer know this node's ID. Returns true if that is because it is rejoining under
+   * Call this when the cluster no longer has a node with this ID. Returns true if that is because it is rejoining under
    * a new ID.
    */
   replaced(): boolean {

@@ -390,6 +390,8 @@ export class Membership implements Cluster {
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
+    // A node whose own state has replaced it connects to nobody, so no other node would tell it to finish its rejoin.
+    if (this.known.removed().has(this.self.id)) this.recovery.replaced();
     if (!this.isSettled) return; // it accepts everybody who knows the key
     this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.known.removed());
     this.remember(all);
