@@ -153,6 +153,18 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "steps, signal, logs",
+    cases: [
+      { line: "steps {id}", given: aJob, out: "No steps\n" },
+      { line: "signal {id} paid", given: aJob, out: "Signal paid sent to {id}, and kept until a step waits for it\n" },
+      { line: "cancel {id} -o name | corvo logs -", given: aJob, out: /The job is cancelled/ },
+    ],
+  },
+  {
+    command: "mcp",
+    cases: [{ line: "mcp --http nowhere", code: 2, err: /not a valid address/ }],
+  },
+  {
     command: "outbox schema, relay, status",
     cases: [
       { line: "outbox schema postgres", out: /^CREATE TABLE corvo_outbox \(/ },

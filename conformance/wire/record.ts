@@ -52,6 +52,8 @@ export function recordOf(job: Job): JobRecord {
     releaseReason: job.releaseReason,
     costUsd: job.costUsd,
     iterations: [],
+    stepCount: job.stepCount,
+    suspended: job.suspended,
     batchId: job.batchId,
     scheduleId: job.scheduleId,
     scheduleSlotMs: ms(job.scheduleSlotAt),
