@@ -60,11 +60,8 @@ func (w *Worker) suspend(d *Delivery, o *outcome) {
 
 // load brings the cached records up to date before the handler starts.
 func (e *execution) load() (err *Error) {
+	// An empty update shares its request with other jobs, whereas a read would need one request for each job.
 	if e.cursor() != e.job.stepsCursor {
-		err = e.listChanges()
-	}
-	// Either a step has finished since the fetch, or the read was stale. The response to a write is never stale.
-	if err == nil && e.cursor() != e.job.stepsCursor {
 		_, err = e.send(nil)
 	}
 	e.mu.Lock()
@@ -134,7 +131,10 @@ func (e *execution) send(writes [][]*corvov1.StepWrite) ([]*corvov1.StepUpdateRe
 	e.apply(result.Steps, result.Cursor, result.Version)
 	e.mu.Unlock()
 	if result.HasMore {
-		err = e.listChanges()
+		// A read may come from a node that is behind, whereas an update always reflects every earlier write.
+		if err = e.listChanges(); err == nil {
+			_, err = e.send(nil)
+		}
 	}
 	return slices.Repeat([]*corvov1.StepUpdateResult{result}, len(writes)), err
 }

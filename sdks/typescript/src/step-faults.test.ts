@@ -16,6 +16,9 @@ const stored = ({ steps }: StepUpdate) => ({
   steps: steps.map(({ name, run }) => (run ? finished(name) : { name, kind: StepKind.WAIT, state: StepState.OPEN })),
 });
 
+/** The result of an update for a job whose step "a" finished in an earlier execution. */
+const replayed = (): object => ({ state: "active", cursor: "1", steps: [finished("a")] });
+
 interface Setup extends WorkerOptions {
   jobs?: object[];
   respond?: (update: StepUpdate) => object;
@@ -100,9 +103,18 @@ test("a finished step does not run again if the node that lists the steps is beh
   await start((job) => job.step("a", run), {
     jobs: [leased(1, { stepsCursor: "1" })],
     listSteps: () => ({}),
-    respond: () => ({ state: "active", cursor: "1", steps: [finished("a")] }),
+    respond: vi.fn(replayed).mockReturnValueOnce({ state: "active", hasMore: true }),
   }).until("acked");
   expect(run).not.toHaveBeenCalled();
+});
+
+test("jobs that resume together get their records in one request", async () => {
+  const listSteps = vi.fn(() => ({}));
+  const jobs = [1, 2, 3].map((n) => leased(n, { stepsCursor: "1" }));
+  const { requests, until } = start((job) => job.step("a", () => 1), { jobs, listSteps, respond: replayed });
+  await until("acked", 3);
+  expect(requests).toHaveLength(1);
+  expect(listSteps).not.toHaveBeenCalled();
 });
 
 test("a heartbeat wakes a waiting branch while another step is running", async () => {

@@ -42,8 +42,7 @@ export class Journal {
     const { job, backend } = this.delivery;
     this.records = backend.cache.take(job.id) ?? this.records;
     this.isLoading = true;
-    if (this.records.cursor !== job.stepsCursor) await this.list();
-    // Either a step has finished since the fetch, or the node is behind and a finished step would run again.
+    // An empty update shares its request with other jobs, whereas a read would need one request for each job.
     if (this.records.cursor !== job.stepsCursor) await this.update([]);
     this.isLoading = false;
   }

@@ -91,7 +91,7 @@ class Journal:
     async def _send(self, batch: list[_Request]) -> None:
         writes = [request.write for request in batch if request.write]
         try:
-            await (self._write(writes) if writes else self._read())
+            await self._write(writes)
         except CorvoError as error:
             if len(writes) <= 1 or is_lease_lost(error):
                 _confirm(batch, error)
@@ -124,6 +124,8 @@ class Journal:
         self._on_change(result.steps)
         if result.has_more:
             await self._read()
+            # A read may come from a node that is behind, whereas an update always reflects every earlier write.
+            await self._write([])
 
     async def _read(self) -> None:
         tries = count()
