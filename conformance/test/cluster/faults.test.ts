@@ -91,6 +91,9 @@ async function describeStall(nodes: readonly ClusterNode[], histories: readonly 
   return ["The clients could not finish their work.", ...clients, ...reports].join("\n");
 }
 
+/** Every namespace looks up the jobs of all the others, which is tens of thousands of reads in a proof. */
+const isolationMsMax = 300_000;
+
 /** The server can postpone a suspected job by a minute, so the last jobs may take that much longer than healing does. */
 const drainMsMax = healMsMax + 60_000;
 
@@ -170,7 +173,11 @@ async function runCluster(
   pace.full();
   await inTime("the load ends", nodes, loads);
   await inEachNamespace("all jobs are there", examine);
-  await inEachNamespace("namespaces are apart", (client, history) => examineIsolation(client, history, histories));
+  await inEachNamespace(
+    "namespaces are apart",
+    (client, history) => examineIsolation(client, history, histories),
+    isolationMsMax,
+  );
   if (violations().length === 0) {
     await inEachNamespace("all work ends", drained, drainMsMax);
     await inEachNamespace("all jobs are completed", examine);
