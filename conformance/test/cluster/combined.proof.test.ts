@@ -8,6 +8,7 @@ import { generator } from "../kill/random.js";
 import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally } from "./combined-faults.js";
 import { canMakeMachines } from "./machines.js";
 import { RealTestbed } from "./real-testbed.js";
+import { busyNode } from "./under-faults.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -16,8 +17,11 @@ const roundsPerCluster = 8;
 /** A cluster mostly waits for its faults to end, so two run side by side. */
 const sideBySide = 2;
 
-async function onNewCluster<T>(work: (testbed: RealTestbed) => Promise<T>, hasSearch = true): Promise<T> {
-  const testbed = await RealTestbed.start(hasMachines, hasSearch);
+/** The planted losses need the latest jobs to be only in the log, but an erasure would put them into a snapshot. */
+const withoutErasure = busyNode.replace(/--erase-within[ =]\S+/, "--erase-within 1h");
+
+async function onNewCluster<T>(work: (testbed: RealTestbed) => Promise<T>, flags = withoutErasure): Promise<T> {
+  const testbed = await RealTestbed.start(hasMachines, flags);
   return await work(testbed).catch((cause) => {
     throw new Error(`${cause.message}\n${testbed.logs}`, { cause: cause.cause });
   });
@@ -68,7 +72,7 @@ test("under two or three faults at once, a cluster keeps its jobs, or stops and 
       // The search index holds no primary data and takes most of an idle node's time, so most clusters have none.
       return onNewCluster(
         (testbed) => tally.runRandomPlans(testbed, generator(number), roundsPerCluster),
-        number % 4 === 0,
+        `${busyNode} --read-view=${number % 4 === 0}`,
       );
     });
     await Promise.allSettled(runs);

@@ -12,11 +12,12 @@ import { withoutSearch } from "../../../server/test/small-files.js";
 import { type Condition, type Fault, type Jobs, payloadOf, type Testbed } from "./combined-faults.js";
 import { dataDirOf } from "./faults.js";
 import { type ClusterNode, documented, nodesOf, nodesOnMachines, type Status, voting } from "./nodes.js";
-import { busyNode } from "./under-faults.js";
 
 const fourthCommand =
   "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-4 --bind :8083 --raft-bind :9003 --data-dir data/node-4";
 const callMsMax = 4000;
+/** A node reads its archive two seconds after it has caught up, and does not report when it has finished. */
+const scrubMs = 5000;
 
 /** Returns undefined if the node does not respond in time. */
 async function call(url: string, method: string, path: string, body?: object) {
@@ -60,6 +61,7 @@ export class RealTestbed implements Testbed {
   private fourthState: "absent" | "wanted" | "leaving" = "absent";
   private failure: unknown;
   private isOver = false;
+  private isScrubbed = true;
   private lastRejection = "none";
 
   private constructor(
@@ -72,8 +74,8 @@ export class RealTestbed implements Testbed {
     });
   }
 
-  static async start(hasMachines: boolean, hasSearch: boolean): Promise<RealTestbed> {
-    const commands = [...documented, fourthCommand].map((command) => `${command} ${busyNode} --read-view=${hasSearch}`);
+  static async start(hasMachines: boolean, flags: string): Promise<RealTestbed> {
+    const commands = [...documented, fourthCommand].map((command) => `${command} ${flags}`);
     const all = await (hasMachines ? nodesOnMachines : nodesOf)(commands);
     const nodes = all.slice(0, 3);
     await nodes[0].start();
@@ -186,7 +188,16 @@ export class RealTestbed implements Testbed {
     );
   }
 
+  /** A node with a damaged archive takes part until its repair, and that damage must not reach the next round. */
   async isHealthy(): Promise<boolean> {
+    if (!(await this.nodesAgree())) return false;
+    if (!this.isScrubbed) await sleep(scrubMs);
+    this.isScrubbed = true;
+    const metrics = await Promise.all(this.nodes.map(({ url }) => call(url, "GET", "/api/v1/metrics")));
+    return metrics.every((one) => one?.text.includes("\ncorvo_cluster_damaged 0")) && (await this.nodesAgree());
+  }
+
+  private async nodesAgree(): Promise<boolean> {
     const all = await this.statuses();
     const leader = all.find((status) => status?.state === "Leader");
     return (
@@ -226,6 +237,7 @@ export class RealTestbed implements Testbed {
 
   /** Starts a node without waiting for it. `conditions` notices if it exits. */
   private launch(node: ClusterNode): void {
+    this.isScrubbed = false;
     node.start().catch(() => {});
   }
 
