@@ -67,8 +67,8 @@ test("a restore that dies leaves the old content or the new one, wherever that w
       expect(await counts(rest, [kept])).toEqual({ pending: 1 });
       await upload(server.port);
     });
-  // Step 1 is the first, and step 12 is the last.
-  for (const step of scaled([7], [1, 7, 12])) {
+  // Step 1 is the first, and step 11 is the last.
+  for (const step of scaled([7], [1, 7, 11])) {
     const copy = temporaryDirectory();
     cpSync(dir, copy, { recursive: true });
     await killedAt("restore-step", step, copy, flags, () => Promise.resolve());
