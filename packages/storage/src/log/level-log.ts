@@ -343,6 +343,8 @@ export async function openDatabase(options: { levelPath?: string }, createIfMiss
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     compression: false,
+    // LevelDB maps every open table file into memory, and this is the lowest limit that it accepts.
+    maxOpenFiles: 74,
   });
   try {
     await database.open({ createIfMissing });
