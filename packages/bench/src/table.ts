@@ -196,9 +196,9 @@ export function conditions({ machine: m, syncsPerSecond, runs, seconds, versions
 export function verdict({ more, median, must, aim, errors, products }: Row): string {
   if (errors > 0) return "FAILED";
   if (must === undefined && products === undefined) return "no target";
-  if (must === undefined || aim === undefined) return median < 1 ? "behind" : "not behind";
+  if (must === undefined) return median < 1 ? "behind" : "not behind";
   const meets = (bound: number): boolean => (more ? median >= bound : median <= bound);
-  return meets(aim) ? "aim reached" : meets(must) ? "must reached" : "FALLS SHORT";
+  return aim !== undefined && meets(aim) ? "aim reached" : meets(must) ? "must reached" : "FALLS SHORT";
 }
 
 export function productText({ name, unit, runs, error }: ProductResult): string {
