@@ -233,10 +233,12 @@ function isOpenRun(step: ReturnType<StepLookup>): boolean {
   return step?.kind === StepKind.RUN && step.isOpen;
 }
 
+const kindNames: Record<number, string> = { [StepKind.RUN]: "run", [StepKind.WAIT]: "wait", [StepKind.CALL]: "call" };
+
 function writeRefusal(s: State, write: Write, recorded: StepKind, lookUp: StepLookup): Refusal | undefined {
   const { kind, wait } = write;
   if (recorded !== kind) {
-    const [before, now] = [recorded, kind].map((one) => StepKind[one].toLowerCase());
+    const [before, now] = [recorded, kind].map((one) => kindNames[one]);
     const message = `it was recorded as a ${before} step, but is now a ${now} step. Give the new step another name, or restore the earlier code.`;
     return refuse("STEP_CHANGED", message);
   }
