@@ -214,7 +214,8 @@ function withLargeJobs() {
   ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues });
   const fetched = ask(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 140 });
   const ids = read(FetchBatchResponseSchema, fetched).jobs.map(({ jobId }) => jobId);
-  const progressJson = JSON.stringify("x".repeat(250_000)); // Progress stays in memory, so each change copies it.
+  // Progress stays in memory, so each change copies it. It is also part of the job's output, so an ack counts it twice.
+  const progressJson = JSON.stringify("x".repeat(250_000));
   for (const id of ids) ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs: { [id]: { progressJson } } });
   core.proposals = 0;
   return { ask, clock, core, ids, read, replica };
@@ -234,7 +235,7 @@ test("acks of large jobs take several entries and get one answer, also if they a
       acked: 140,
       outcomes: [...Array(140).fill(AckOutcome.ACKED), AckOutcome.NOT_ACTIVE],
     });
-    expect(core.proposals).toBe(3);
+    expect(core.proposals).toBe(5);
   }
 });
 
@@ -246,7 +247,7 @@ test("a frame with acks of large jobs fetches and enqueues once, and reports its
   const frame = { requestId: 7n, retryId: "id", queues: ["q"], fetchCount: 1, acks, enqueues };
   core.proposals = 0;
   const response = read(LifecycleStreamResponseSchema, ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, frame));
-  expect(core.proposals).toBe(3);
+  expect(core.proposals).toBe(5);
   expect(response).toMatchObject({
     requestId: 7n,
     acked: 140,
