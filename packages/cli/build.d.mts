@@ -1,2 +1,2 @@
-/** Bundles the command line into `outfile` and a folder `chunks` beside it. The default is `dist/corvo.mjs`. */
-export function buildCli(outfile?: string): Promise<void>;
+/** Bundles the command line into `outfile` and a folder `chunks` beside it, and returns the files' names. */
+export function buildCli(outfile?: string): Promise<string[]>;

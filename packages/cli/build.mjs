@@ -1,7 +1,7 @@
 // Bundles the command line into dist/corvo.mjs, and that of codeQ into dist/codeq.mjs. To keep the start fast, code that
 // few commands need is loaded on demand, either from dist/chunks or from its own package.
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
@@ -11,7 +11,8 @@ const here = fileURLToPath(new URL(".", import.meta.url));
 export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/main.ts") {
   const { version } = JSON.parse(readFileSync(`${here}package.json`, "utf8"));
   const now = process.env.SOURCE_DATE_EPOCH ? new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000) : new Date();
-  await build({
+  const { metafile } = await build({
+    metafile: true,
     entryPoints: { [basename(outfile, ".mjs")]: here + entry },
     outdir: dirname(outfile),
     outExtension: { ".js": ".mjs" },
@@ -32,6 +33,7 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
     },
     logLevel: "warning",
   });
+  return Object.keys(metafile.outputs).map((path) => basename(path));
 }
 
 /**
@@ -60,7 +62,11 @@ function commit() {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  if (process.argv[2] === undefined) rmSync(`${here}dist/chunks`, { recursive: true, force: true });
-  await buildCli(process.argv[2]);
-  if (process.argv[2] === undefined) await buildCli(`${here}dist/codeq.mjs`, "src/codeq/main.ts");
+  const written = await buildCli(process.argv[2]);
+  if (process.argv[2] === undefined) {
+    written.push(...(await buildCli(`${here}dist/codeq.mjs`, "src/codeq/main.ts")));
+    // Old chunks are removed last, so that the command keeps working during a build.
+    for (const name of readdirSync(`${here}dist/chunks`))
+      if (!written.includes(name)) rmSync(`${here}dist/chunks/${name}`);
+  }
 }
