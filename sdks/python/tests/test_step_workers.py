@@ -63,6 +63,23 @@ async def test_jobs_share_requests_and_reuse_cached_records(
     assert requests["ListSteps"] == requests["AppendOutput"] == 0
 
 
+async def test_a_resumed_job_gets_its_records_from_an_update_which_is_never_stale(
+    client: corvo.Client, queue: str, requests: Counter[str]
+) -> None:
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> Any:
+        return await job.wait_for("paid", int)
+
+    suspended = asyncio.Event()
+    worker = corvo.Worker(client, [handler], on_event=lambda event: event.type == "suspended" and suspended.set())
+    async with asyncio.timeout(80), worker:
+        added = await client.enqueue(handler, None)
+        await suspended.wait()
+        await client.signal(added.id, "paid", 7)
+        assert [one.state async for one in client.output(added.id)] == ["completed"]
+    assert requests["ListSteps"] == 0
+
+
 async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
     client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
