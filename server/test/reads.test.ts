@@ -41,6 +41,8 @@ const anonymous = "GetIdentityProvider";
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
   BulkGetJobs: { jobIds: ["none"] },
+  ListSteps: { jobId: "none" },
+  CreateJobToken: { jobId: "none" },
   GetQueue: { name: "seen" },
   ListGroups: { name: "seen" },
   GetDemand: { queues: ["seen"] },

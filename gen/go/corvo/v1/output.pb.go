@@ -570,7 +570,10 @@ type CreateJobTokenRequest struct {
 	// Lets the token read the job's log lines too. By default it reads all other kinds of entries.
 	Logs bool `protobuf:"varint,3,opt,name=logs,proto3" json:"logs,omitempty"`
 	// The names of the signals that the token may send to the job. By default it may send none.
-	Signals       []string `protobuf:"bytes,4,rep,name=signals,proto3" json:"signals,omitempty"`
+	Signals []string `protobuf:"bytes,4,rep,name=signals,proto3" json:"signals,omitempty"`
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
+	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -633,13 +636,22 @@ func (x *CreateJobTokenRequest) GetSignals() []string {
 	return nil
 }
 
+func (x *CreateJobTokenRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
 // A token for one job.
 type CreateJobTokenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token. Send it as a bearer token, or as the query parameter `token`.
 	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	// When the token expires.
-	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// The position in the replicated log that this response reflects.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -688,6 +700,13 @@ func (x *CreateJobTokenResponse) GetExpiresAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *CreateJobTokenResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
 var File_corvo_v1_output_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_output_proto_rawDesc = "" +
@@ -722,17 +741,19 @@ const file_corvo_v1_output_proto_rawDesc = "" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x16\n" +
 	"\x06follow\x18\x03 \x01(\bR\x06follow\"E\n" +
 	"\x12ReadOutputResponse\x12/\n" +
-	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xad\x01\n" +
+	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xcb\x01\n" +
 	"\x15CreateJobTokenRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x127\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x03B \x8a\xb5\x18\x1c2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\x03ttlR\x05ttlMs\x12\x12\n" +
 	"\x04logs\x18\x03 \x01(\bR\x04logs\x12(\n" +
 	"\asignals\x18\x04 \x03(\tB\x0e\x8a\xb5\x18\n" +
-	"h\x10\xa2\x01\x05X\x01`\xff\x01R\asignals\"y\n" +
+	"h\x10\xa2\x01\x05X\x01`\xff\x01R\asignals\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9f\x01\n" +
 	"\x16CreateJobTokenResponse\x12\x1c\n" +
 	"\x05token\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05token\x12A\n" +
 	"\n" +
-	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\texpiresAt*\xc8\x01\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\texpiresAt\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xc8\x01\n" +
 	"\n" +
 	"OutputKind\x12\x1b\n" +
 	"\x17OUTPUT_KIND_UNSPECIFIED\x10\x00\x12\x13\n" +

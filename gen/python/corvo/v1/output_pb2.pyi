@@ -110,16 +110,20 @@ class CreateJobTokenRequest(_message.Message):
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     LOGS_FIELD_NUMBER: _ClassVar[int]
     SIGNALS_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     ttl_ms: int
     logs: bool
     signals: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, job_id: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., logs: _Optional[bool] = ..., signals: _Optional[_Iterable[str]] = ...) -> None: ...
+    min_index: int
+    def __init__(self, job_id: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., logs: _Optional[bool] = ..., signals: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CreateJobTokenResponse(_message.Message):
     __slots__ = ()
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     token: str
     expires_at: _timestamp_pb2.Timestamp
-    def __init__(self, token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    log_index: int
+    def __init__(self, token: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
