@@ -1,0 +1,28 @@
+// Installs the tools that many test files share. This happens before the tests start, because two files must not
+// install or build the same thing at once. A tool that only a few files need is installed by those files (see
+// conformance/deploy/programs.ts).
+import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
+import { prepare as preparePython } from "../sdks/python/environment.mjs";
+import { prepareNode20 } from "../sdks/typescript/node20.mjs";
+import { findBrowser } from "./browser.mjs";
+import { allFinished, step } from "./lib.mjs";
+import { requireGo, requirePython } from "./toolchain.mjs";
+
+/** Prepares the Go and Python SDKs for tests. This needs neither root nor a system package manager. */
+export function prepareSdks() {
+  requirePython("Testing Corvo");
+  requireGo();
+  return allFinished([
+    step("install the packages of the Python SDK", preparePython),
+    step("build the driver of the Go SDK", prepareGoDriver),
+  ]);
+}
+
+/** Prepares the system tests and the proofs. If Chromium is missing, installing it needs Debian, and root or sudo. */
+export function prepareSystemTools({ browser = true } = {}) {
+  return allFinished([
+    prepareSdks(),
+    step("install Node 20 for the tests of the TypeScript SDK", prepareNode20),
+    browser && step("find or install Chromium", findBrowser),
+  ]);
+}
