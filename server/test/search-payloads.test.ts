@@ -1,7 +1,7 @@
 // The search index has no payloads, so searches read them from where the server keeps them.
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 
 const large = "x".repeat(5000);
@@ -33,8 +33,10 @@ it.each([false, true])(
     expect(await search(server, { payload_contains: "NEEDLE" })).toMatchObject(wanted);
     expect(await search(server, { payload_jq: '.word == "needle"', order: "asc" })).toMatchObject(wanted.toReversed());
     expect(ids((await rest.get("search/fulltext?q=needle")).json.results)).toEqual(ids(wanted));
-    const counted = await rest.post("jobs/count", { by: ["payload.word"], prefix: "n" });
-    expect(counted.json.counts).toMatchObject([{ value: "needle", count: 4 }]);
+    // On a busy machine, a count can run out of time and return a lower bound.
+    const count = async () => (await rest.post("jobs/count", { by: ["payload.word"], prefix: "n" })).json;
+    const { counts } = await vi.waitUntil(() => count().then((counted) => !counted.at_least && counted), 60_000);
+    expect(counts).toMatchObject([{ value: "needle", count: 4 }]);
     const deleted = await rest.post("jobs/bulk", { action: "delete", filter: { payload_contains: "needle" } });
     expect(deleted.json.affected).toBe(4);
     expect(await search(server, { payload_contains: "needle" })).toEqual([]);
