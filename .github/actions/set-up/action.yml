@@ -1,0 +1,23 @@
+name: Set up
+description: Adds what the system tests and the proofs cannot install themselves to the Debian container of a job.
+runs:
+  using: composite
+  steps:
+    - shell: bash
+      run: |
+        apt-get update
+        apt-get install --yes --no-install-recommends e2fsprogs iproute2 jq python3-pip python3-venv systemd
+        git config --global --add safe.directory "$GITHUB_WORKSPACE"
+        git config --global user.name "Corvo maintainers"
+        git config --global user.email "maintainers@corvo.dev"
+    - id: core
+      shell: bash
+      run: echo "go=$(jq -r '.toolchain | ltrimstr("go")' packages/raft/core/build.json)" >> "$GITHUB_OUTPUT"
+    # Only the Go release that built the Raft core can reproduce it.
+    - uses: actions/setup-go@v6
+      with:
+        go-version: ${{ steps.core.outputs.go }}
+        cache-dependency-path: "**/go.sum"
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
