@@ -1,0 +1,71 @@
+// Keeps a listing of each SDK's public API in `public-api/`, so that a review sees every change to it. After you change
+// an API on purpose, write the listings again:
+//
+//   npm run build && npx vitest run conformance/sdks/public-api.system --update
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { environment, prepare } from "../../sdks/python/environment.mjs";
+import { temporaryDirectory } from "../../server/test/harness.js";
+import { install, root, run } from "../deploy/programs.js";
+
+const hint = "If you changed the API on purpose, run this test with --update";
+const typescriptSdk = join(root, "sdks/typescript");
+const manifest = join(typescriptSdk, "package.json");
+const entryPoints = Object.entries<{ types: string }>(JSON.parse(readFileSync(manifest, "utf8")).exports);
+
+/** API Extractor brings its own compiler, so it is installed here, where it does not slow down the first `npm start`. */
+async function loadApiExtractor() {
+  const version = "7.61.0";
+  const folder = await install(`api-extractor-${version}`, (into) =>
+    run("npm", ["install", "--ignore-scripts", "--no-audit", "--prefix", into, `@microsoft/api-extractor@${version}`]),
+  );
+  return createRequire(`${folder}/`)(join(folder, "node_modules/@microsoft/api-extractor"));
+}
+
+test.each(entryPoints)("the TypeScript SDK's entry point %s has the listed API", async (path, { types }) => {
+  const { Extractor, ExtractorConfig } = await loadApiExtractor();
+  const [folder, entry] = [temporaryDirectory(), join(typescriptSdk, types)];
+  const config = ExtractorConfig.prepare({
+    packageJsonFullPath: manifest,
+    configObject: {
+      projectFolder: typescriptSdk,
+      mainEntryPointFilePath: entry,
+      newlineKind: "lf",
+      compiler: { overrideTsconfig: { extends: join(root, "tsconfig.base.json"), files: [entry] } },
+      apiReport: { enabled: true, reportFileName: "sdk", reportFolder: folder, reportTempFolder: folder },
+    },
+  });
+  Extractor.invoke(config, {
+    localBuild: true,
+    messageCallback: (message: object) => Object.assign(message, { handled: true }),
+  });
+  const [, code] = /```ts\n(.*)```/s.exec(readFileSync(join(folder, "sdk.api.md"), "utf8"))!;
+  await expect(withoutComments(code)).toMatchFileSnapshot(
+    `public-api/${path.replace(".", "typescript").replace("/", "-")}.txt`,
+    hint,
+  );
+});
+
+test("the Python SDK has the listed API", async () => {
+  const program = "conformance/sdks/public-api/list_python.py";
+  const { stdout } = await run(await prepare(), [program], { cwd: root, env: environment() });
+  await expect(stdout).toMatchFileSnapshot("public-api/python.txt", hint);
+});
+
+test("the Go SDK has the listed API", async () => {
+  let listing = "";
+  for (const module of ["sdks/go", "sdks/go/corvootel"]) {
+    const go = async (...args: string[]) => (await run("go", args, { cwd: join(root, module) })).stdout;
+    for (const name of (await go("list", "./...")).trim().split("\n")) {
+      if (name.includes("/internal")) continue;
+      // The package's description ends at the first heading. After it, only descriptions are indented with spaces.
+      const [, ...sections] = (await go("doc", "-all", name)).split(/^(?:CONSTANTS|VARIABLES|FUNCTIONS|TYPES)$/m);
+      listing += `# ${name}\n${withoutComments(sections.join("").replaceAll(/^ {4}.*/gm, ""))}`;
+    }
+  }
+  await expect(listing).toMatchFileSnapshot("public-api/go.txt", hint);
+});
+
+const withoutComments = (code: string): string => code.replaceAll(/^[ \t]*(\/\/.*)?\n/gm, "");
