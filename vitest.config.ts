@@ -1,23 +1,24 @@
-// The name of a test file decides how it runs:
-//
-//   NAME.test.ts            shares a process and its loaded modules with other test files of its package
-//   NAME.isolated.test.ts   gets its own process, because it measures or changes something of the whole process
-//   NAME.proof.test.ts      runs only in `npm run prove`
-import { globSync } from "node:fs";
+// Configures Vitest for all tiers of tests, which tools/testing/tiers.mjs describes. Without arguments, or with a
+// folder, `npx vitest run` runs only unit tests. A smoke test or a system test runs when an argument names its file.
+import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { proofSeconds, proving } from "./tools/scale.js";
+import { listTestFiles, tierOf } from "./tools/testing/tiers.mjs";
 import { goTestEnvironment } from "./tools/toolchain.mjs";
 
 if (Number.parseInt(process.versions.node, 10) < 24)
   throw new Error(`The tests need Node 24, but this is Node ${process.versions.node}. Run them with npx vitest.`);
 
-const testFiles = globSync("{conformance,packages,sdks,server,tools}/**/*.test.ts", {
-  cwd: import.meta.dirname,
-  exclude: ["**/node_modules", "**/dist"],
-})
-  .filter((file) => proving || !file.endsWith(".proof.test.ts"))
-  .sort();
+const pathArguments = process.argv.slice(2).map((word) => relative(import.meta.dirname, word.replace(/:\d+$/, "")));
+
+/** Whether an argument is the path of the file, or its folder followed by the start of its name. */
+const isNamed = (file: string) =>
+  pathArguments.some((path) => file.startsWith(path) && dirname(path) === dirname(file));
+
+const testFiles = listTestFiles().filter(
+  (file) => proving || tierOf(file) === "unit" || (tierOf(file) !== "proof" && isNamed(file)),
+);
 
 /**
  * Node never frees a module, so a process keeps the stopped servers of all files that it has run. With a heap of
@@ -27,9 +28,7 @@ const filesPerProjectMax = 45;
 
 function projects() {
   const packageName = (file: string): string => /^(?:packages\/)?([^/]+)/.exec(file)![1];
-  const groups = Map.groupBy(testFiles, (file) =>
-    file.endsWith(".isolated.test.ts") ? "isolated" : packageName(file),
-  );
+  const groups = Map.groupBy(testFiles, (file) => `${packageName(file)} ${tierOf(file)}`);
   return [...groups].flatMap(([group, files]) => {
     const count = Math.ceil(files.length / filesPerProjectMax);
     return Array.from({ length: count }, (_, part) => ({
@@ -37,18 +36,24 @@ function projects() {
       test: {
         name: count === 1 ? group : `${group} ${part + 1}`,
         include: files.filter((_, index) => index % count === part),
-        isolate: group === "isolated",
+        // Their `afterAll` hooks run in reverse order, so a file is cleaned up before it is measured and judged.
+        setupFiles: [
+          ...(tierOf(files[0]) === "unit" ? ["tools/testing/forbid-programs.ts"] : []),
+          "tools/testing/measure-file.ts",
+          "server/test/clean-up-after.ts",
+        ],
       },
     }));
   });
 }
 
 /** The limit only ends a test that hangs. No test may depend on it. */
-const timeoutMs = 120_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
+const timeoutMs = 300_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
 
 export default defineConfig({
   test: {
-    setupFiles: ["server/test/clean-up-after.ts"],
+    sequence: { setupFiles: "list" },
+    isolate: false,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     expect: { poll: { timeout: 60_000 } },

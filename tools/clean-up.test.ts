@@ -17,10 +17,10 @@ function* helpers(folder: string): Generator<string> {
 }
 
 test("helpers of tests that share a process register no hooks when they are loaded: they would run for the first file only", () => {
-  const setUp = "server/test/clean-up-after.ts";
+  const setUp = ["server/test/clean-up-after.ts", "tools/testing/forbid-programs.ts", "tools/testing/measure-file.ts"];
   const found = shared
     .flatMap((folder) => [...helpers(join(root, folder))])
     .filter((path) => hook.test(readFileSync(path, "utf8")));
-  // The one that vitest runs with each file. Finding it proves that the search works.
-  expect(found.map((path) => relative(root, path))).toEqual([setUp]);
+  // Vitest runs these with each file. Finding them proves that the search works.
+  expect(found.map((path) => relative(root, path))).toEqual(setUp);
 });

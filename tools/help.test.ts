@@ -26,24 +26,29 @@ function tool(name: string, ...args: string[]): Promise<{ code: number | null; o
   });
 }
 
-test.each(["start", "test", "bench", "bench:dashboard", "prove", "demo", "docs", "pack", "release"])(
-  "npm run %s -- --help says what it does, names every flag and variable, and does nothing",
-  async (name) => {
-    const { code, out, err } = await tool(name, "--help");
-    expect([code, err]).toEqual([0, ""]);
-    expect(out).toMatch(
-      name === "start" || name === "test"
-        ? `Usage: npm ${name} -- [`
-        : `Usage: npm run ${name} -- ${name === "prove" ? "[parts] " : ""}[flags]`,
-    );
-    expect(out.split("\n").filter((line) => line.length > 150)).toEqual([]);
-    const source = readFileSync(`${root}${fileOf(name)}`, "utf8");
-    for (const [, flag] of source.matchAll(/^ {2}"?([a-z-]+)"?: (?:text\(|\{ type:)/gm))
-      expect(out).toContain(`--${flag}`);
-    for (const [, variable] of source.matchAll(/process\.env\.([A-Z_]+)/g)) expect(out).toContain(variable);
-    expect((await tool(name, "-h")).out).toBe(out);
-  },
-);
+test.each([
+  "start",
+  "test",
+  "test:system",
+  "audit",
+  "bench",
+  "bench:dashboard",
+  "prove",
+  "demo",
+  "docs",
+  "pack",
+  "release",
+])("npm run %s -- --help says what it does, names every flag and variable, and does nothing", async (name) => {
+  const { code, out, err } = await tool(name, "--help");
+  expect([code, err]).toEqual([0, ""]);
+  expect(out).toContain(`Usage: npm ${name === "start" || name === "test" ? "" : "run "}${name} -- [`);
+  expect(out.split("\n").filter((line) => line.length > 150)).toEqual([]);
+  const source = readFileSync(`${root}${fileOf(name)}`, "utf8");
+  for (const [, flag] of source.matchAll(/^ {2}"?([a-z-]+)"?: (?:text\(|\{ type:)/gm))
+    expect(out).toContain(`--${flag}`);
+  for (const [, variable] of source.matchAll(/process\.env\.([A-Z_]+)/g)) expect(out).toContain(variable);
+  expect((await tool(name, "-h")).out).toBe(out);
+});
 
 test.each([
   ["bench", "--nope", "Unknown option '--nope'"],

@@ -1,5 +1,5 @@
 // The Raft core is etcd's raft, compiled from packages/raft/core to WebAssembly. Like the generated code, the result is
-// committed (core.wasm.gz), so that starting Corvo needs no Go. The build is reproducible, and `npm test` repeats it.
+// committed (core.wasm.gz), so that starting Corvo needs no Go. The build is reproducible, and a system test repeats it.
 //
 // After changing the Go sources, run `tools/node tools/raft-core.mjs`. It runs etcd's own test suite, rebuilds the
 // core, and records in build.json what it was built from.
@@ -26,19 +26,19 @@ export function unpackCore() {
   writeFileSync(wasmFile, committedCore());
 }
 
-/**
- * Throws unless the committed core was built from the committed sources. Only the recorded Go release produces the
- * same bytes, so with any other release this compares just the recorded hashes, and says so.
- */
-export function checkCore() {
-  const record = JSON.parse(readFileSync(recordFile, "utf8"));
-  const committed = committedCore();
-  if (record.sources !== hashSources() || record.core !== sha256(committed))
+/** Throws unless the committed core and its sources are those that build.json records. This needs no Go. */
+export function checkCoreHashes() {
+  const record = readRecord();
+  if (record.sources !== hashSources() || record.core !== sha256(committedCore()))
     throw new Error(`The Raft core or its sources differ from packages/raft/core/build.json. ${remedy}`);
-  const toolchain = requireGo();
-  if (toolchain !== record.toolchain)
-    console.error(`The Raft core was not rebuilt for comparison: that takes ${record.toolchain}, not ${toolchain}.`);
-  else if (!compile().equals(committed))
+}
+
+/** The Go release that built the committed core. No other release produces the same bytes. */
+export const coreToolchain = () => readRecord().toolchain;
+
+/** Compiles the sources, and throws unless the result is the committed core. */
+export function checkCoreReproduces() {
+  if (!compile().equals(committedCore()))
     throw new Error(`The sources of the Raft core do not compile to the committed core.wasm.gz. ${remedy}`);
 }
 
@@ -69,6 +69,7 @@ function hashSources() {
   return hash.digest("hex");
 }
 
+const readRecord = () => JSON.parse(readFileSync(recordFile, "utf8"));
 const committedCore = () => gunzipSync(readFileSync(packedFile));
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 

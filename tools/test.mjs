@@ -1,46 +1,44 @@
-// npm test: everything that CI runs. It builds, lints, checks the generated code, and runs every kind of test once.
-import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
-import { prepare as preparePython } from "../sdks/python/environment.mjs";
-import { prepareNode20 } from "../sdks/typescript/node20.mjs";
-import { findBrowser } from "./browser.mjs";
+// npm test: the checks that are fast and that work on any machine. It builds, lints, checks the generated code, and
+// runs the unit tests and the smoke tests.
 import { allFinished, ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
-import { checkCore } from "./raft-core.mjs";
-import { requireGo, requirePython } from "./toolchain.mjs";
+import { checkCoreHashes } from "./raft-core.mjs";
+import { prepareSdks } from "./test-tools.mjs";
+import { listTestFiles, runTestFiles, tierOf } from "./testing/tiers.mjs";
 
-const help = `Runs everything that CI runs: it installs, builds, lints, checks the generated code, and runs every kind of test once.
-To repeat the random tests with new seeds, use npm run prove.
+const help = `Installs, builds and lints Corvo, checks the generated code, and runs the unit tests and the smoke tests.
+It needs Node 20.19, Python 3.11 with pip and venv, and Git. CI also runs npm run test:system and npm run prove -- --short.
 
-Usage: npm test -- [arguments of vitest]
+Usage: npm test -- [parts of paths]
 
 Examples:
   npm test
   npm test -- packages/engine         builds and lints, then runs the tests of one folder
-  npx vitest run packages/engine      runs only those tests
+  npx vitest run packages/engine      runs only those tests, and accepts all of Vitest's flags
 `;
 
 async function buildAndCheck() {
   await ensureBuilt();
+  checkCoreHashes();
   await allFinished([
     lint(),
     step("check the generated code", () => run(process.execPath, ["tools/generate.mjs", "--check"])),
-    step("check the Raft core", checkCore),
   ]);
 }
 
+function selectFiles(filters) {
+  const files = listTestFiles().filter((file) => ["unit", "smoke"].includes(tierOf(file)));
+  const unmatched = filters.find((filter) => !files.some((file) => file.includes(filter)));
+  if (unmatched !== undefined)
+    throw new Error(`No unit test or smoke test has "${unmatched}" in its path. See npm run test:system -- --help.`);
+  return filters.length === 0 ? files : files.filter((file) => filters.some((filter) => file.includes(filter)));
+}
+
 main(
-  async () => {
-    requirePython("npm test");
-    requireGo();
-    // The installations come before the tests, because two test files must not install or build the same thing at once.
-    await allFinished([
-      buildAndCheck(),
-      step("find or install Chromium", findBrowser),
-      step("install the packages of the Python SDK", preparePython),
-      step("install Node 20 for the tests of the TypeScript SDK", prepareNode20),
-      step("build the driver of the Go SDK", prepareGoDriver),
-    ]);
-    await step("run the tests", () => run("vitest", ["run", ...process.argv.slice(2)]));
+  async (_, filters) => {
+    const files = selectFiles(filters);
+    await allFinished([prepareSdks(), buildAndCheck()]);
+    await step("run the unit tests and the smoke tests", () => runTestFiles(files));
   },
-  { help },
+  { help, options: {}, allowPositionals: true },
 );

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { TestContext } from "vitest";
 import { parse } from "yaml";
+import { available } from "../../tools/testing/available.js";
 
 const exec = promisify(execFile);
 export const root = fileURLToPath(new URL("../../", import.meta.url));
@@ -52,6 +53,9 @@ interface Skipping {
 export const redisServer = (context: Skipping): Promise<string> =>
   findProgram(context, ["redis-server", "--version"], "redis-server=8");
 
+export const actionlint = (context: TestContext): Promise<string> =>
+  findProgram(context, ["actionlint", "-version"], "actionlint=1.7.12");
+
 export const python313 = (context: TestContext): Promise<string> =>
   findProgram(context, ["python3.13", "--version"], "python=3.13");
 
@@ -61,7 +65,7 @@ export const python313 = (context: TestContext): Promise<string> =>
  */
 export async function prometheusProgram({ skip }: TestContext, name: "prometheus" | "promtool"): Promise<string> {
   if (await works(name, "--version")) return name;
-  if (!(await works("apt-get", "--version"))) skip(`${name} is not on the PATH, and this system has no apt-get`);
+  if (!available(`${name}, and apt-get to download it`, await works("apt-get", "--version"))) skip();
   const folder = await install("prometheus", async (into) => {
     mkdirSync(into, { recursive: true });
     // Newer releases of Debian have a separate package for promtool.
@@ -78,13 +82,15 @@ export async function prometheusProgram({ skip }: TestContext, name: "prometheus
   return join(folder, "usr/bin", name);
 }
 
-/** Finds a program on the PATH, or installs it from conda-forge with micromamba. Otherwise it skips the test. */
+/** Finds a program on the PATH, or installs it from conda-forge with micromamba. Without both, it skips the test. */
 async function findProgram({ skip }: Skipping, [name, probe]: string[], condaPackage: string): Promise<string> {
   if (await works(name, probe)) return name;
+  if (!available(`${name}, and micromamba to install it`, await works("micromamba", "--version")))
+    skip(`neither ${name} nor micromamba is on the PATH`);
   const flags = ["--yes", "--quiet", "--channel", "conda-forge", "--prefix"];
   const folder = await install(condaPackage.replace("=", "-"), (into) =>
     run("micromamba", ["create", ...flags, into, condaPackage]),
-  ).catch(() => skip(`${name} is not on the PATH, and micromamba is missing or could not install it`));
+  );
   return join(folder, "bin", name);
 }
 

@@ -3,10 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { cleanUps } from "../../server/test/clean-up.js";
+import { available } from "../../tools/testing/available.js";
 import { root, run, works } from "./programs.js";
 
 it("systemd knows every setting of the unit", async ({ skip }) => {
-  if (!(await works("systemd-analyze", "--version"))) skip("systemd-analyze is not on PATH");
+  if (!available("systemd-analyze", await works("systemd-analyze", "--version"))) skip();
   const folder = mkdtempSync(join(tmpdir(), "corvo-systemd-"));
   cleanUps.push(() => rmSync(folder, { recursive: true, force: true }));
   const unit = join(folder, "corvo.service");

@@ -15,6 +15,7 @@ import { bytecodeCache, prepare as preparePython, wheels } from "../../sdks/pyth
 import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { proving, scaled } from "../../tools/scale.js";
+import { available } from "../../tools/testing/available.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
 import { imageCommand } from "./image.js";
@@ -197,20 +198,23 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       for (const { name } of commands) expect(await succeed([corvo, name, "--help"])).toContain(name);
     });
 
-    test.runIf(process.geteuid?.() === 0)("serves in the image's files, read-only and without root", async () => {
-      const port = await freePort();
-      const image = imageCommand(packages, newFolder());
-      const server = start(image.command, { ...smallFilesEnv, CORVO_BIND: `127.0.0.1:${port}` });
-      const isReady = () => Promise.race([statusOf(`http://127.0.0.1:${port}/readyz`), server.result]);
-      await expect.poll(isReady).not.toBe("unreachable");
-      expect(await isReady()).toBe(200);
-      expect(fs.readFileSync(`/proc/${server.child.pid}/status`, "utf8")).toMatch(/^Uid:\t10001\t/m);
-      const healthCheck = image.healthCheck.map((word) => word.replace("8080", String(port)));
-      await succeed(healthCheck, { PATH: process.env.PATH });
-      server.child.kill();
-      expect((await server.result).code).toBe(0);
-      expect((await run(healthCheck, { PATH: process.env.PATH })).code).toBe(1);
-    });
+    test.runIf(available("root", process.geteuid?.() === 0))(
+      "serves in the image's files, read-only and without root",
+      async () => {
+        const port = await freePort();
+        const image = imageCommand(packages, newFolder());
+        const server = start(image.command, { ...smallFilesEnv, CORVO_BIND: `127.0.0.1:${port}` });
+        const isReady = () => Promise.race([statusOf(`http://127.0.0.1:${port}/readyz`), server.result]);
+        await expect.poll(isReady).not.toBe("unreachable");
+        expect(await isReady()).toBe(200);
+        expect(fs.readFileSync(`/proc/${server.child.pid}/status`, "utf8")).toMatch(/^Uid:\t10001\t/m);
+        const healthCheck = image.healthCheck.map((word) => word.replace("8080", String(port)));
+        await succeed(healthCheck, { PATH: process.env.PATH });
+        server.child.kill();
+        expect((await server.result).code).toBe(0);
+        expect((await run(healthCheck, { PATH: process.env.PATH })).code).toBe(1);
+      },
+    );
   });
 
   describe("the tutorial", () => {

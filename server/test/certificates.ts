@@ -1,10 +1,14 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { available } from "../../tools/testing/available.js";
 import { temporaryDirectory } from "./harness.js";
 
 /** Makes the certificates. */
-export const hasOpenssl = spawnSync("openssl", ["version"]).stdout?.toString().startsWith("OpenSSL 3") === true;
+export const hasOpenssl = available(
+  "OpenSSL 3",
+  spawnSync("openssl", ["version"]).stdout?.toString().startsWith("OpenSSL 3") === true,
+);
 
 const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
 

@@ -2,6 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
+import { available } from "../../tools/testing/available.js";
 import { staging } from "../src/backup/restore.js";
 import { cleanUps } from "./clean-up.js";
 import { failedStart } from "./failed-start.js";
@@ -40,7 +41,7 @@ test("a server that was killed holds nothing, also while its parent has not reap
   await second.stop();
 });
 
-const mayUnshare = spawnSync("unshare", ["--pid", "--fork", "true"]).status === 0;
+const mayUnshare = available("PID namespaces", spawnSync("unshare", ["--pid", "--fork", "true"]).status === 0);
 
 test.skipIf(!mayUnshare)("a server in another container with the same volume is refused, on either side", async () => {
   const dir = temporaryDirectory();

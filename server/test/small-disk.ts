@@ -2,6 +2,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { available } from "../../tools/testing/available.js";
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
 
@@ -21,7 +22,7 @@ export function canMountDisks(): boolean {
     mountDisk(temporaryDirectory(), 64);
     return true;
   } catch {
-    return false;
+    return available("the permission to mount a tmpfs", false);
   }
 }
 

@@ -3,6 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
+import { available } from "../../../tools/testing/available.js";
 
 /** Runs a program to its end. Throws with its messages if it fails. */
 export const run = (program: string, ...args: string[]): string =>
@@ -77,15 +78,15 @@ export class Disk {
 
 /** Whether this process may make disks: it needs Linux, root, loop devices, `mkfs.ext4` and Python. */
 export async function canMakeDisks(): Promise<boolean> {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) return false;
+  if (!available("root on Linux", process.platform === "linux" && process.getuid?.() === 0)) return false;
   const cleanUp = cleanUpFromHere();
   const folder = mkdtempSync(join(tmpdir(), "corvo-disk-"));
   cleanUps.push(() => rmSync(folder, { recursive: true }));
   try {
     new Disk(join(folder, "disk"), 32 * 1024 * 1024).cutPower();
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    return available(`ext4 on loop devices (${error})`, false);
   } finally {
     await cleanUp();
   }

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { cleanUps } from "../../../server/test/clean-up.js";
+import { available } from "../../../tools/testing/available.js";
 import { canMakeDisks, Disk, run } from "./disk.js";
 
 const ip = (...args: string[]): string => run("ip", ...args);
@@ -50,8 +51,8 @@ export async function canMakeMachines(): Promise<boolean> {
     ip("netns", "add", name);
     ip("netns", "del", name);
     return true;
-  } catch {
-    return false;
+  } catch (error) {
+    return available(`network namespaces (${error})`, false);
   }
 }
 

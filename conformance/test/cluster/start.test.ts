@@ -11,6 +11,7 @@ import { failedStart } from "../../../server/test/failed-start.js";
 import { serve, serveInRealTime, temporaryDirectory } from "../../../server/test/harness.js";
 import { spawnServer } from "../../../server/test/process.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
+import { available } from "../../../tools/testing/available.js";
 import { freePort, until } from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
@@ -75,20 +76,23 @@ const outside = Object.values(networkInterfaces())
   .flatMap((all) => all ?? [])
   .find(({ family, internal }) => family === "IPv4" && !internal)?.address;
 
-test.skipIf(outside === undefined)("the first node takes the address at which the second one reaches it", async () => {
-  const password = "a-password-of-the-tests";
-  const flagsFor = async (name: string) => ({ ...(await nodeFlags(name, "")), "admin-password": password });
-  const first = await serveInRealTime(await flagsFor("first"));
-  const second = await serveInRealTime({ ...(await flagsFor("second")), join: `http://${outside}:${first.port}` });
-  const { nodes } = (await second.rest.get("cluster/status", { "x-api-key": password })).json;
-  for (const { address, client_url } of nodes) {
-    expect(address).toContain(`${outside}:`);
-    expect(client_url).toContain(`http://${outside}:`);
-  }
-  // 127.0.0.1 would be another machine for some of them.
-  const { message } = await failedStart({ ...(await flagsFor("third")), join: first.url }, temporaryDirectory());
-  expect(message).toContain("Other machines cannot reach node third at 127.0.0.1");
-});
+test.runIf(available("a network address besides loopback", outside !== undefined))(
+  "the first node takes the address at which the second one reaches it",
+  async () => {
+    const password = "a-password-of-the-tests";
+    const flagsFor = async (name: string) => ({ ...(await nodeFlags(name, "")), "admin-password": password });
+    const first = await serveInRealTime(await flagsFor("first"));
+    const second = await serveInRealTime({ ...(await flagsFor("second")), join: `http://${outside}:${first.port}` });
+    const { nodes } = (await second.rest.get("cluster/status", { "x-api-key": password })).json;
+    for (const { address, client_url } of nodes) {
+      expect(address).toContain(`${outside}:`);
+      expect(client_url).toContain(`http://${outside}:`);
+    }
+    // 127.0.0.1 would be another machine for some of them.
+    const { message } = await failedStart({ ...(await flagsFor("third")), join: first.url }, temporaryDirectory());
+    expect(message).toContain("Other machines cannot reach node third at 127.0.0.1");
+  },
+);
 
 test("a single node with a peer port is alive while it starts, but not healthy until it accepts calls", async () => {
   const flags = await nodeFlags("single");

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import tls from "node:tls";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { available } from "../../../../tools/testing/available.js";
 import type { Link, Listener } from "./links.js";
 import { type Certificates, type SharedKeys, TlsLinks } from "./tls-links.js";
 
@@ -159,7 +160,10 @@ describe("links with a shared key", () => {
 });
 
 /** Makes the certificates. */
-const hasOpenssl = spawnSync("openssl", ["version"]).stdout?.toString().startsWith("OpenSSL 3") === true;
+const hasOpenssl = available(
+  "OpenSSL 3",
+  spawnSync("openssl", ["version"]).stdout?.toString().startsWith("OpenSSL 3") === true,
+);
 
 describe("links with certificates", () => {
   const directory = mkdtempSync(join(tmpdir(), "corvo-tls-"));

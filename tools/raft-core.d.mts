@@ -1,0 +1,2 @@
+export function coreToolchain(): string;
+export function checkCoreReproduces(): void;
