@@ -21,6 +21,7 @@ export class OpenApi {
   private readonly ajv: Ajv2020;
   /** `GET /api/v1/queues`: operations that were tested. */
   readonly reached = new Set<string>();
+  readonly succeeded = new Set<string>();
 
   constructor(private readonly document: Json) {
     for (const [template, verbs] of Object.entries(document.paths as Record<string, Record<string, Operation>>)) {
@@ -77,6 +78,7 @@ export class OpenApi {
         : [`${method} ${bare} answers ${answer.status} and is not described`];
     const name = `${found.method} ${found.template}`;
     this.reached.add(name);
+    if (answer.status < 400) this.succeeded.add(name);
     const faults: string[] = [];
     const asked = found.operation.requestBody?.content["application/json"]?.schema;
     if (asked && answer.status < 400 && typeof body === "object")

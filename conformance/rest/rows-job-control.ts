@@ -1,4 +1,4 @@
-import { aFetchedJob, aJob } from "./given.js";
+import { aDeadJob, aFetchedJob, aJob } from "./given.js";
 import type { Row } from "./row.js";
 import { anything } from "./shape.js";
 
@@ -56,6 +56,9 @@ export const jobControlRows: readonly Row[] = [
   {
     method: "POST",
     path: "/jobs/{id}/requeue",
-    cases: [{ what: "not dead", given: aJob, body: {}, status: 409, code: "REQUEUE_ERROR", error: /./ }],
+    cases: [
+      { what: "dead", given: aDeadJob, body: {}, status: 200, answers: { status: "requeued" } },
+      { what: "not dead", given: aJob, body: {}, status: 409, code: "REQUEUE_ERROR", error: /./ },
+    ],
   },
 ];

@@ -10,6 +10,12 @@ import { subscriptionRows } from "./rows-subscriptions.js";
 import { workflowRows } from "./rows-workflows.js";
 import { int, listOf, listWith, text, time } from "./shape.js";
 
+const aWorker = async (world: World) => {
+  const { queue } = await aJob(world);
+  await world.rest.post("fetch", { queues: [queue], worker_id: queue });
+  return { worker: queue };
+};
+
 const aFailure = async (world: World) => {
   const { queue, id } = await aFetchedJob(world);
   await world.rest.post(`fail/${id}`, { error: "SMTP 535" });
@@ -65,8 +71,8 @@ export const oursRows: readonly Row[] = [
       },
     ],
   },
-  ...["quiet", "stop", "resume"].map(
-    (order): Row => ({
+  ...Object.entries({ quiet: "quiet", stop: "stopping", resume: "resumed" }).map(
+    ([order, status]): Row => ({
       method: "POST",
       path: `/workers/{id}/${order}`,
       cases: [
@@ -78,18 +84,14 @@ export const oursRows: readonly Row[] = [
           code: "NOT_FOUND",
           error: /^worker "nobody" not found$/,
         },
-        ...(order === "resume"
-          ? [
-              {
-                what: "a listed one",
-                given: aFetchedJob,
-                at: `/workers/w1/${order}`,
-                body: {},
-                status: 200,
-                answers: { status: "resumed" },
-              },
-            ]
-          : []),
+        {
+          what: "a listed one",
+          given: aWorker,
+          at: `/workers/{worker}/${order}`,
+          body: {},
+          status: 200,
+          answers: { status },
+        },
       ],
     }),
   ),

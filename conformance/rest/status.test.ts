@@ -20,24 +20,21 @@ beforeAll(async () => {
 const nameOf = ({ row, case: each }: Outcome): string => `${row.method} ${row.path}, ${each.what}`;
 const outcomes = new Map<string, Outcome[]>();
 
-test.each(sections)(
-  "every row of “$title” answers as specified, or its route does not exist yet",
-  async ({ title, rows }) => {
-    let queues = 0;
-    const world = {
-      servers: { open: open.rest, guarded: guarded.rest },
-      server: open,
-      rest: open.rest,
-      queue: () => `${title.slice(0, 2).toLowerCase()}.${++queues}`,
-    };
-    const ran = await runRows(rows, world, (method, path, body, answer) => {
-      for (const fault of openApi.faults(method, path, body, answer)) undescribed.set(fault, path);
-    });
-    outcomes.set(title, ran);
-    const wrong = ran.filter((outcome) => outcome.verdict === "differs");
-    expect(wrong.map((outcome) => `${nameOf(outcome)}: ${outcome.fault}`)).toEqual([]);
-  },
-);
+test.each(sections)("every row of “$title” answers as specified", async ({ title, rows }) => {
+  let queues = 0;
+  const world = {
+    servers: { open: open.rest, guarded: guarded.rest },
+    server: open,
+    rest: open.rest,
+    queue: () => `${title.slice(0, 2).toLowerCase()}.${++queues}`,
+  };
+  const ran = await runRows(rows, world, (method, path, body, answer) => {
+    for (const fault of openApi.faults(method, path, body, answer)) undescribed.set(fault, path);
+  });
+  outcomes.set(title, ran);
+  const wrong = ran.filter((outcome) => outcome.verdict !== "as specified");
+  expect(wrong.map((outcome) => `${nameOf(outcome)}: ${outcome.fault ?? outcome.answered}`)).toEqual([]);
+});
 
 test("requests that are accepted and all answers are as the OpenAPI description says", () => {
   expect([...undescribed.keys()]).toEqual([]);
@@ -45,6 +42,17 @@ test("requests that are accepted and all answers are as the OpenAPI description 
 
 test("every route of the OpenAPI description was reached", () => {
   expect(openApi.unreached).toEqual([]);
+});
+
+test("every route has a case that succeeds, unless it needs an identity provider, a cluster or corvo dev", () => {
+  expect([...openApi.reached].filter((route) => !openApi.succeeded.has(route)).sort()).toEqual([
+    "DELETE /api/v1/cluster/nodes/{name}",
+    "POST /api/v1/auth/provider/begin",
+    "POST /api/v1/auth/provider/finish",
+    "POST /api/v1/cluster/join",
+    "POST /api/v1/cluster/transfer",
+    "POST /api/v1/dev/clock",
+  ]);
 });
 
 test("conformance/rest/STATUS.md says how every row answers", () => {
