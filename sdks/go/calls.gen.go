@@ -1159,8 +1159,8 @@ func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (
 // action: The action to preview, such as `retry` or `delete`. It determines which of the matching jobs are
 // eligible.
 //
-// filter: Selects all jobs that match a search. The filter needs at least one condition, and unknown conditions
-// are rejected. To select every job, set `attempt_min` to 0.
+// filter: Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty
+// conditions are rejected. To select every job, set `attempt_min` to 0.
 func (g *Search) Preview(ctx context.Context, action BulkAction, filter JobFilter) (BulkPreview, error) {
 	check, request := new(argumentCheck), new(corvov1.PreviewBulkRequest)
 	request.Action = string(checkedWord(check, "action", action, "retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"))

@@ -14,7 +14,7 @@ import (
 func TestConnectRefusesOptions(t *testing.T) {
 	for field, option := range map[string]corvo.ClientOption{
 		"url": corvo.WithURL("localhost"), "timeout": corvo.WithTimeout(0), "tries": corvo.WithTries(0),
-		"transport": corvo.WithTransport("http3"),
+		"transport": corvo.WithTransport("http3"), "namespace": corvo.WithNamespace(""),
 	} {
 		_, err := corvo.Connect(option)
 		var refused *corvo.Error

@@ -38,14 +38,18 @@ type clientOptions struct {
 	pingAfter, pingTimeout time.Duration
 	// answerTime is how long the response to a frame may take, beyond the wait that the frame asks for.
 	answerTime time.Duration
+	// hasNamespace tells an empty namespace from one that was not set.
+	hasNamespace bool
 }
 
 func defaultClientOptions() *clientOptions {
+	namespace, hasNamespace := os.LookupEnv("CORVO_NAMESPACE")
 	return &clientOptions{
 		hasDefaultURL: os.Getenv("CORVO_SERVER") == "",
 		url:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
 		apiKey:        os.Getenv("CORVO_API_KEY"),
-		namespace:     os.Getenv("CORVO_NAMESPACE"),
+		namespace:     namespace,
+		hasNamespace:  hasNamespace,
 		transport:     Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
 		followLeader:  cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
 		timeout:       30 * time.Second,
@@ -58,6 +62,10 @@ func defaultClientOptions() *clientOptions {
 
 // check returns an error with the name of the option that is out of range.
 func (o *clientOptions) check() error {
+	// For the server's admin, a request without a namespace applies to all namespaces.
+	if o.hasNamespace && o.namespace == "" {
+		return invalid("namespace", "(CORVO_NAMESPACE) is empty; name a namespace, or leave it unset")
+	}
 	if o.timeout < time.Millisecond {
 		return invalid("timeout", fmt.Sprintf("must be at least 1ms, not %v", o.timeout))
 	}
@@ -99,7 +107,9 @@ func WithHeader(name, value string) ClientOption {
 
 // WithNamespace sets the namespace to work in, which must exist. Default: the environment variable CORVO_NAMESPACE, or
 // else the API key's namespace.
-func WithNamespace(name string) ClientOption { return func(o *clientOptions) { o.namespace = name } }
+func WithNamespace(name string) ClientOption {
+	return func(o *clientOptions) { o.namespace, o.hasNamespace = name, true }
+}
 
 // WithTLS sets the TLS configuration for https URLs. If it has no root or client certificates, they are read from the
 // PEM files in CORVO_CA_CERT, CORVO_CLIENT_CERT and CORVO_CLIENT_KEY. By default, the client trusts the system's

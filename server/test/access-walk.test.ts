@@ -170,7 +170,7 @@ describe.each(layouts)("$name", (layout) => {
           { url: `http://workers.invalid/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 },
         ],
         ["/approval-policies", { name: marker, queue: marker }],
-        ["/schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } }],
+        ["/schedules", { name: marker, cron: "0 0 1 1 *", job: { queue: marker, payload: { marker } } }],
         ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],
       ] as const) {
         const { status, json } = await rest("POST", path, admin, body);

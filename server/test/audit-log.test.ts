@@ -23,7 +23,7 @@ it("the server's log has attempts on other namespaces and attempts to get rights
 describe("the audit log", () => {
   it("has every change with its principal, over REST and RPC, and its filters", async () => {
     const key = await newKey({ name: "auditor", role: "operator" });
-    await call("POST", "/queues/audited/pause?why=test", {}, as(key));
+    await call("POST", "/queues/audited/pause?validate_only=false", {}, as(key));
     await call("POST", "/queues/audited/clear", {}, as(await newKey({ name: "reader2" })));
     await auth.server.rpc.queue.resumeQueue({ name: "audited" }, { headers: as(key) });
     await call("POST", "/enqueue", { queue: "audited" }, as(key));
@@ -38,7 +38,12 @@ describe("the audit log", () => {
         role: "operator",
         namespace: "default",
       },
-      { method: "POST", path: "/api/v1/queues/audited/pause", status_code: 200, metadata: { query: "why=test" } },
+      {
+        method: "POST",
+        path: "/api/v1/queues/audited/pause",
+        status_code: 200,
+        metadata: { query: "validate_only=false" },
+      },
     ]);
     // Calls without permission change nothing, not even the audit log. The server's log reports them.
     expect(

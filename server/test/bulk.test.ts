@@ -155,8 +155,8 @@ describe("by filter", () => {
         [{}, "filter", "A bulk filter needs at least one condition, such as a queue or a state."],
         [
           { queue: "", state: [], tags: {}, has_errors: false, created_after: null },
-          "filter",
-          "A bulk filter needs at least one condition, such as a queue or a state.",
+          "filter.queue",
+          'The field "filter.queue" is empty or false, so it would not restrict anything. Give it a value, or leave it out.',
         ],
         [{ queu: queue }, "filter.queu", "invalid JSON: filter.queu is not a known field"],
         [{ queue, sate: ["dead"] }, "filter.sate", "invalid JSON: filter.sate is not a known field"],
@@ -168,7 +168,7 @@ describe("by filter", () => {
         code: "VALIDATION_ERROR",
         field: "filter",
       });
-      // Outside the filter, REST ignores unknown members, as everywhere, and a search accepts them as in v0.3.
+      // Outside the filter, a preview ignores unknown fields, and a search accepts them as in v0.3.
       expect(
         (await rest.post("jobs/search", { queue, sate: ["dead"] })).json.jobs
           .map((job: { id: string }) => job.id)

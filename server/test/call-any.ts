@@ -1,4 +1,4 @@
-import { create, type DescField, type DescMessage, type DescMethod, toJson } from "@bufbuild/protobuf";
+import { create, type DescField, type DescMessage, type DescMethod, getOption, toJson } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import {
   createConnectTransport,
@@ -6,6 +6,7 @@ import {
   createGrpcWebTransport,
   Http2SessionManager,
 } from "@connectrpc/connect-node";
+import { field as fieldRules } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { LiveService } from "@corvo/gen/corvo/v1/live_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Access, restBindings, restExtensions } from "@corvo/transport";
@@ -84,7 +85,9 @@ export async function callAny(
 ): Promise<Outcome | undefined> {
   const { server } = target;
   const headers: Record<string, string> = key === undefined ? more : { ...more, "X-API-Key": key };
-  const message = filled(method.input, fill);
+  const message = filled(method.input, (field) =>
+    transport === "rest" && getOption(field, fieldRules).hidden ? null : fill(field),
+  );
   const abort = new AbortController();
   const timer = patienceMs === undefined ? undefined : setTimeout(() => abort.abort(), patienceMs);
   const mayWaitForJobs = server !== undefined && /^(Fetch|FetchBatch|StreamLifecycle)$/.test(method.name);
@@ -144,6 +147,7 @@ async function overRest(
   const path = binding.segments
     .map((part) => (typeof part === "string" ? part : encodeURIComponent(String(json[part.name] ?? "none"))))
     .join("/");
+  for (const part of binding.segments) if (typeof part !== "string") delete json[part.name];
   const query = new URLSearchParams();
   if (binding.body === "none")
     for (const [name, value] of Object.entries(json)) if (typeof value !== "object") query.set(name, String(value));
@@ -153,6 +157,8 @@ async function overRest(
   const giveUp = (): void => response.abort();
   signal.addEventListener("abort", giveUp);
   const { status, text } = await response.finally(() => signal.removeEventListener("abort", giveUp));
+  // Such a request never reaches the method, so a walk that sends it would check nothing.
+  if (status === 400 && /unknown (field|query parameter)/.test(text)) throw new Error(`${method.name}: ${text}`);
   return { code: codeOfStatus[status] ?? (status < 400 ? "ok" : "other"), said: text };
 }
 
@@ -179,7 +185,7 @@ function filled(desc: DescMessage, fill: (field: DescField) => unknown, depth = 
       continue;
     }
     const value = fill(field);
-    if (value === undefined) continue;
+    if (value === undefined || value === null) continue;
     if (field.fieldKind === "list") init[name] = [value];
     else if (field.fieldKind === "map") init[name] = field.message === undefined ? {} : { [String(value)]: {} };
     else init[name] = value;

@@ -77,7 +77,7 @@ describe.each(layouts)("$name", (layout) => {
     entities = [(await post("batch", { callback_queue: marker, callback_payload: { marker } })).batch_id];
     entities.push((await post("webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false })).id);
     entities.push((await post("approval-policies", { name: marker, queue: marker })).id);
-    await post("schedules", { name: marker, queue: marker, cron: "0 0 1 1 *", payload: { marker } });
+    await post("schedules", { name: marker, cron: "0 0 1 1 *", job: { queue: marker, payload: { marker } } });
     await post("budgets", { scope: "queue", target: marker, daily_usd: 5 });
     expect([...jobs, ...entities].filter((id) => typeof id !== "string")).toEqual([]);
   });

@@ -140,7 +140,7 @@ it("time", async () => {
 
 it("queues", async () => {
   const { key } = await newKey({ role: "admin", queue_scope: "mail.*,news" });
-  for (const queue_scope of ["", "*", "mail*", "mail.*,other", "new?"])
+  for (const queue_scope of [undefined, "*", "mail*", "mail.*,other", "new?"])
     expect([queue_scope, await refusal("auth/keys", { name: "n", queue_scope }, key)]).toEqual([
       queue_scope,
       "403 The field `queue_scope` includes queues that your own API key cannot access. List only queues that your key can access.",

@@ -46,7 +46,7 @@ test("the tag __proto__ is a condition of a filter like any other", async () => 
   const other = await rest.add(queue, {});
   for (const deleteTagged of [
     () => rest.post("jobs/bulk", body),
-    () => rest.post("jobs/bulk", { ...body, padding: "x".repeat(70_000) }), // A long body is read in steps.
+    () => rest.post("jobs/bulk", JSON.stringify(body).padEnd(70_000)), // A long body is read in steps.
     () => rest.post("/corvo.v1.BulkService/Bulk", body, { "content-type": "application/json" }),
     () => createClient(BulkService, transport).bulk(body),
   ]) {

@@ -99,15 +99,8 @@ describe.each(layouts)("$name", (layout) => {
     it("is not there for others, and what a caller says of its namespace is not believed", async () => {
       for (const who of ["umbrella", "plain"]) expect(await remove(who, policies.acme)).toBe(400);
       expect(await remove("acme", policies.plain)).toBe(400);
-      const forged = (
-        await server.rest.post(
-          "approval-policies",
-          { name: "forged", namespace: "acme", min_iteration: 1 },
-          keys.umbrella,
-        )
-      ).json.id;
-      expect((await names("umbrella"))[0]).toEqual(["forged", "umbrella", undefined]);
-      expect(await remove("umbrella", forged)).toBe(200);
+      const forged = { name: "forged", namespace: "acme", min_iteration: 1 };
+      expect((await server.rest.post("approval-policies", forged, keys.umbrella)).json.field).toBe("namespace");
       expect((await names("acme")).length).toBe(1);
     });
 

@@ -85,7 +85,8 @@ test("a repeated declaration writes neither a log entry nor an audit record", as
 
 test("a set adopts a schedule that was made by hand, and then only the set changes or deletes it", async () => {
   const { daily, declare, names } = setNamed("own");
-  const { id } = (await call("POST", "/schedules", { ...daily("a"), set: "forged" }, admin)).json;
+  expect((await call("POST", "/schedules", { ...daily("a"), set: "forged" }, admin)).json.field).toBe("set");
+  const { id } = (await call("POST", "/schedules", daily("a"), admin)).json;
   expect(await declare("a")).toMatchObject({ created: 0, updated: 1 });
   expect(await get("/schedules/own.a")).toMatchObject({ id, set: "own" });
   const declared = { reason: "WRONG_STATE", error: expect.stringContaining('in the schedule set "own"') };

@@ -85,15 +85,14 @@ describe.each(Object.entries(ways))("%s", (name, send) => {
     },
   );
 
-  it("both spellings of names are known, and beside the filter anything is passed over", async () => {
+  it("both spellings of names are known", async () => {
     const filter = {
       queue,
       state: ["pending"],
-      payload_contains: "",
-      has_errors: false,
-      ...(name === "REST" ? {} : { attemptMin: 0, queuePrefix: "" }),
+      attempt_max: 9,
+      ...(name === "REST" ? {} : { attemptMin: 0, queuePrefix: queue }),
     };
-    const said = await send("BulkService/Bulk", { action: "cancel", filter, colour: { of: "money" } });
+    const said = await send("BulkService/Bulk", { action: "cancel", filter });
     expect(said).toMatch(/"affected": ?"?1"?/);
     expect((await server.rest.job(id)).state).toBe("cancelled");
   });

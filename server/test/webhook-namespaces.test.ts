@@ -134,16 +134,13 @@ describe.each(layouts)("a webhook of a namespace, $name", (layout) => {
       });
     }
     expect(await list("acme")).toMatchObject([{ id, url: `${receivers.acme.url}/hook` }]);
-    // Values in the request are ignored.
+    // A request cannot choose the owner.
     const forged = await server.rest.post(
       "webhooks",
       { url: "https://x.example/", enabled: false, namespace: "acme" },
       keys.umbrella,
     );
-    expect((await list("umbrella")).find((hook) => hook.id === forged.json.id)).toMatchObject({
-      namespace: "umbrella",
-    });
-    await server.rest.call("DELETE", `webhooks/${forged.json.id}`, undefined, keys.umbrella);
+    expect(forged).toMatchObject({ status: 400, json: { field: "namespace" } });
     // IDs are shared by all namespaces, so a namespace cannot choose one to find out whether it exists.
     const free = await server.rest.post(
       "webhooks",

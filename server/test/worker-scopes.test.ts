@@ -6,7 +6,8 @@ const { call, newKey } = new AuthServer(withoutSearch);
 
 describe.each(["default", "acme"])("in %s", (namespace) => {
   const operator = { ...admin, "X-Corvo-Namespace": namespace };
-  const keyFor = async (queue_scope: string) => as(await newKey({ name: "k", role: "worker", namespace, queue_scope }));
+  const keyFor = async (queue_scope?: string) =>
+    as(await newKey({ name: "k", role: "worker", namespace, queue_scope }));
   /** Sends a heartbeat, and returns the order in its response. */
   const say = async (key: Record<string, string>, worker_id: string, facts: object) => {
     const { status, json } = await call(
@@ -24,7 +25,7 @@ describe.each(["default", "acme"])("in %s", (namespace) => {
     (await call("GET", "/workers", undefined, key)).json.filter((row: { id: string }) => row.id === id);
 
   it("a key with a queue scope ends no order, also if the node knows no other queue of the worker", async () => {
-    const [all, other] = [await keyFor(""), await keyFor("mine.*")];
+    const [all, other] = [await keyFor(), await keyFor("mine.*")];
     // The node knows as little of its queues as after a restart.
     await say(all, "pay-1", {});
     await order("pay-1", "quiet");

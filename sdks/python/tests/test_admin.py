@@ -156,6 +156,8 @@ async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(cli
     }.items():
         with pytest.raises(ValueError, match=f"{name} is empty"):
             await search.bulk("cancel", empty)
+    with pytest.raises(ValueError, match=r"namespace .* is empty"):
+        corvo.connect(namespace="")
     jobs = corvo.JobFilter(queue=queue)
     preview = await search.preview("cancel", jobs)
     selections: list[corvo.JobFilter | list[str] | corvo.BulkPreview] = [jobs, [added.id], preview]

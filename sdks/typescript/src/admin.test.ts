@@ -7,6 +7,15 @@ import { connect, Worker } from "./index.js";
 const started = await serveInRealTime();
 afterAll(() => started.stop());
 
+it("an empty namespace or scope is rejected instead of being dropped", async () => {
+  expect(() => connect({ url: started.url, namespace: "" })).toThrow("is empty");
+  const corvo = connect({ url: started.url });
+  onTestFinished(() => corvo.close());
+  await expect(corvo.access.createKey("k", { queueScope: "" })).rejects.toThrow("Invalid queueScope");
+  await expect(corvo.access.createKey("k", { namespace: "" })).rejects.toThrow("Invalid namespace");
+  await expect(corvo.search.preview("delete", { queue: "q", hasErrors: false })).rejects.toThrow("Invalid hasErrors");
+});
+
 it("a backup is complete, and a dry run of its restore says what is in it", async () => {
   const corvo = connect({ url: started.url });
   await corvo.enqueue("mail", { n: 1 });

@@ -172,9 +172,9 @@ export class AccessBase {
     const request = {
       name: convert.checkedType("name", name, "string"),
       key: options.key === undefined ? undefined : convert.checkedType("key", options.key, "string"),
-      namespace: options.namespace === undefined ? undefined : convert.checkedType("namespace", options.namespace, "string"),
+      namespace: options.namespace === undefined ? undefined : convert.checkedType("namespace", convert.notEmpty("namespace", options.namespace), "string"),
       role: options.role === undefined ? undefined : convert.checkedType("role", options.role, "string"),
-      queueScope: options.queueScope === undefined ? undefined : convert.checkedType("queueScope", options.queueScope, "string"),
+      queueScope: options.queueScope === undefined ? undefined : convert.checkedType("queueScope", convert.notEmpty("queueScope", options.queueScope), "string"),
       expiresAt: options.expiresAt === undefined ? undefined : convert.validDate("expiresAt", options.expiresAt).toISOString(),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
     };
@@ -466,8 +466,8 @@ export class SearchBase {
    * @param action The action to preview, such as `retry` or `delete`. It determines which of the matching jobs
    * are eligible.
    *
-   * @param filter Selects all jobs that match a search. The filter needs at least one condition, and unknown
-   * conditions are rejected. To select every job, set `attempt_min` to 0.
+   * @param filter Selects all jobs that match a search. The filter needs at least one condition, and unknown or
+   * empty conditions are rejected. To select every job, set `attempt_min` to 0.
    */
   async preview(action: BulkAction, filter: JobFilter, options: CallOptions = {}): Promise<BulkPreview> {
     checkOptions("search.preview", options, { ...callOptionNames });

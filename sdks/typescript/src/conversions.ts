@@ -19,10 +19,12 @@ export function checkedQueue(queue: string): string {
   return queue;
 }
 
-/** Rejects an empty string, list or object as a condition, because the server would ignore the condition. */
-export function notEmpty<T extends string | object>(name: string, value: T): T {
-  if (value !== null && value !== "" && (typeof value !== "object" || Object.keys(value).length > 0)) return value;
-  throw new RangeError(`Invalid ${name}: an empty value would match everything. Pass a value, or leave ${name} out.`);
+/** Rejects `false` and an empty string, list or object as a restriction, because the server would ignore it. */
+export function notEmpty<T extends string | boolean | object>(name: string, value: T): T {
+  if (value !== null && value !== "" && value !== false && (typeof value !== "object" || Object.keys(value).length > 0))
+    return value;
+  const given = value === false ? "false" : "an empty value";
+  throw new RangeError(`Invalid ${name}: ${given} would match everything. Pass a value, or leave ${name} out.`);
 }
 
 /** Throws unless the value is a whole number from `min` to `max`. */

@@ -53,6 +53,9 @@ export class Identity {
     private readonly credentials: Credentials,
     private readonly otherHeaders: Record<string, string> = {},
   ) {
+    // For the server's admin, a request without a namespace applies to all namespaces.
+    if (credentials.namespace?.trim() === "")
+      throw new RangeError("The namespace (CORVO_NAMESPACE) is empty. Name a namespace, or leave it unset.");
     this.canChange = typeof credentials.bearerToken === "function";
   }
 

@@ -49,8 +49,13 @@ import type { Wiring } from "./wiring.js";
 
 /** Newer clients of Corvo send several jobs to the route for one. */
 const enqueueLists = [{ template: "/api/v1/enqueue", listField: "jobs", by: "/api/v1/enqueue/batch" }];
-/** Their heartbeats name the worker, which the server already knows from the lease. */
-const redundantFields = [{ template: "/api/v1/heartbeat", field: "worker_id" }];
+/** The fields that existing clients send although they have no effect. */
+const redundantFields = [
+  // The server already knows the worker from the lease.
+  { template: "/api/v1/heartbeat", field: "worker_id" },
+  // Clients of Corvo 0.3 send back the settings that they have read.
+  { template: "/api/v1/settings/sso", field: "updated_at" },
+];
 const expiryIntervalMs = 1000;
 
 export interface Listening extends Closable {

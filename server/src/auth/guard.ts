@@ -20,6 +20,7 @@ import type { ProtectedMode } from "./protected-mode.js";
 import { ProviderWaits } from "./provider-waits.js";
 import {
   accessChanged,
+  emptyNamespace,
   forbidden,
   keysOutdated,
   mustExistHeader,
@@ -202,6 +203,7 @@ export class Guard {
     }
     const principal = session === undefined ? usual : new Principal(identity, usual.namespace, session);
     if (access === undefined) return principal;
+    if (access.audited && header("x-corvo-namespace") === "") return emptyNamespace();
     if (principal.namespace !== identity.namespace && this.unknownNamespace(principal.namespace, header, access))
       return noNamespace(principal.namespace);
     return this.authorize(principal, { header, peer, access, call });

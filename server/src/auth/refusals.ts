@@ -42,3 +42,14 @@ export function keysOutdated(): RpcError {
     retryAfterMs: 500,
   });
 }
+
+/** For the server's admin, a request without a namespace applies to all of them, so an empty name must not mean that. */
+export function emptyNamespace(): RpcError {
+  return rejected(
+    "INVALID_VALUE",
+    "The X-Corvo-Namespace header is empty. Name a namespace, or leave out the header.",
+    {
+      field: "X-Corvo-Namespace",
+    },
+  );
+}

@@ -118,17 +118,7 @@ export class RestoreQuery {
   readonly jobsOnly: boolean;
 
   constructor(private readonly query: URLSearchParams) {
-    for (const [name, value] of query) {
-      if (!parameters.json.includes(name) && !parameters.archive.includes(name))
-        throw invalid(
-          `Unknown query parameter "${name.slice(0, 32)}". Check its spelling, or remove it.`,
-          name.slice(0, 32),
-        );
-      if (query.getAll(name).length > 1)
-        throw invalid(`The query parameter ${name} appears twice. Send it only once.`, name);
-      if (value === "" && name !== "validate_only")
-        throw invalid(`The query parameter ${name} is empty. Give it a value, or remove it.`, name);
-    }
+    checkParameters(query, [...parameters.json, ...parameters.archive]);
     if (!["", "true", "false"].includes(query.get("validate_only") ?? "false"))
       throw invalid("validate_only must be true or false", "validate_only");
     if (!Object.hasOwn(parameters, query.get("format") ?? "json"))
@@ -146,6 +136,21 @@ export class RestoreQuery {
     for (const [name, value] of this.query)
       if (!parameters[content].includes(name) || (name === "format" && value !== content))
         throw invalid(`${name}=${value.slice(0, 64)} does not apply to ${what}. Remove the parameter.`, name);
+  }
+}
+
+/** Rejects unknown, repeated and empty query parameters, because the caller may have meant them as a restriction. */
+export function checkParameters(query: URLSearchParams, known: readonly string[]): void {
+  for (const [name, value] of query) {
+    if (!known.includes(name))
+      throw invalid(
+        `Unknown query parameter "${name.slice(0, 32)}". Check its spelling, or remove it.`,
+        name.slice(0, 32),
+      );
+    if (query.getAll(name).length > 1)
+      throw invalid(`The query parameter ${name} appears twice. Send it only once.`, name);
+    if (value === "" && name !== "validate_only")
+      throw invalid(`The query parameter ${name} is empty. Give it a value, or remove it.`, name);
   }
 }
 

@@ -6,7 +6,7 @@ import { comment, Schemas } from "./schemas.mjs";
 
 const description = `This is Corvo's REST API. Every operation is also available over Connect, gRPC and gRPC-Web on the same port.
 
-Field names are not case-sensitive, and you can write \`max_retries\` as \`maxRetries\`. Unknown fields are ignored. Sending \`null\` is the same as omitting a field, except for \`payload\`. Length limits count characters, but names and IDs must also fit into the same number of UTF-8 bytes. You can send 64-bit integers as numbers or as strings of digits. Responses omit empty fields unless they are marked as required. Timestamps use RFC 3339 in UTC.
+Field names are not case-sensitive, and you can write \`max_retries\` as \`maxRetries\`. Administrative operations reject unknown fields, and other operations ignore them. Sending \`null\` is the same as omitting a field, except for \`payload\` and for restrictions such as a bulk filter's conditions, which must not be empty. Length limits count characters, but names and IDs must also fit into the same number of UTF-8 bytes. You can send 64-bit integers as numbers or as strings of digits. Responses omit empty fields unless they are marked as required. Timestamps use RFC 3339 in UTC.
 
 A request that returns an error has changed nothing. The exceptions are \`OUTCOME_UNKNOWN\` (504), a lost connection and a timeout, after which the request may or may not have been executed. To retry safely, send an \`Idempotency-Key\` header with every write, and reuse the same key when you retry.`;
 
@@ -115,7 +115,7 @@ function requestBody(binding, schemas, held, example) {
   return {
     required: !binding.bodyOptional,
     content: {
-      "application/json": { schema: schemas.body(binding.method.input, held), ...exampleOf(example.request) },
+      "application/json": { schema: schemas.body(binding.method, held), ...exampleOf(example.request) },
     },
   };
 }

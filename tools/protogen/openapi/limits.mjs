@@ -17,11 +17,12 @@ export function limited(schema, rules) {
 }
 
 function list(schema, rules) {
-  if (rules.required || rules.minItems > 0) schema.minItems = Math.max(1, rules.minItems);
+  if (rules.required || rules.notEmpty || rules.minItems > 0) schema.minItems = Math.max(1, rules.minItems);
   if (rules.maxItems > 0) schema.maxItems = rules.restMaxItems || rules.maxItems;
 }
 
-function text(schema, rules) {
+function text(schema, given) {
+  const rules = { ...given, required: given.required || given.notEmpty };
   if (rules.required) schema.minLength = 1;
   if (rules.maxLength > 0) schema.maxLength = rules.maxLength;
   if (rules.words.length > 0) schema.enum = rules.required ? [...rules.words] : ["", ...rules.words];

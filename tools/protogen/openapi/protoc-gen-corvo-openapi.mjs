@@ -27,6 +27,7 @@ runNodeJs(
         http: extension("google.api.http"),
         field: extension("corvo.options.v1.field"),
         method: extension("corvo.options.v1.method"),
+        access: extension("corvo.options.v1.access"),
       };
       const services = schema.files.flatMap((file) => file.services);
       schema.generateFile("openapi.json").print(jsonOf(openApiDocument(services, extensions, version)));

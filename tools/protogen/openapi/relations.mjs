@@ -70,7 +70,7 @@ const sequenceModes = [
 const withoutRate = { properties: every("period_ms burst", zero) };
 
 /** The filter of a bulk operation must have at least one of these conditions. */
-const someCondition = oneOf({
+const conditions = {
   ...every(
     "queue priority payload_contains payload_jq unique_key batch_id worker_id parent_id chain_id error_contains",
     someText,
@@ -82,12 +82,13 @@ const someCondition = oneOf({
   state: { type: "array", minItems: 1 },
   tags: { type: "object", minProperties: 1 },
   ...every("has_errors agent", { const: true }),
-});
+};
 /** A search treats an unknown priority as `normal`, but a bulk operation rejects it. */
 const bulkFilter = {
-  ...someCondition,
-  properties: { priority: { enum: ["critical", "high", "normal", ..."23456789", "", null] } },
+  ...oneOf(conditions),
+  properties: { priority: { enum: ["critical", "high", "normal", ..."23456789"] } },
 };
+const noEmptyCondition = { properties: { filter: { properties: conditions } } };
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
@@ -130,9 +131,10 @@ export const relations = {
     when("action", "move", given("move_to_queue")),
     when("action", "change_priority", given("priority")),
     when("unchanged", true, given("token")),
+    noEmptyCondition,
     { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
-  PreviewBulkRequest: [{ properties: { filter: bulkFilter } }],
+  PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
   RetryJobRequest: [when("from_start", true, { properties: { from_step: noText } })],
   SignalJobRequest: [
     { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },

@@ -2,6 +2,7 @@
 // a request and in a response, because different fields are required.
 import { ScalarType } from "@bufbuild/protobuf";
 import { getComments } from "@bufbuild/protoplugin";
+import { isStrictMethod } from "../../../packages/transport/src/descriptors/access.ts";
 import { enumWord, restField, restFields } from "../../../packages/transport/src/descriptors/rest-rules.ts";
 import { formatted } from "./formats.mjs";
 import { fieldRules, limited, mustBeGiven } from "./limits.mjs";
@@ -59,8 +60,11 @@ export class Schemas {
   }
 
   /** Returns the schema of a request body, without the fields in the path. It allows null if no field is required. */
-  body(desc, held) {
+  body(method, held) {
+    const desc = method.input;
     const schema = this.message(desc, false, held);
+    if (isStrictMethod(method, this.extensions))
+      this.#made.get(schema.$ref.split("/").pop()).additionalProperties = false;
     const required = restFields(desc, this.extensions).some((f) => !held.has(f.desc.name) && this.isRequired(f.desc));
     return required ? schema : orNull(schema);
   }
@@ -69,7 +73,8 @@ export class Schemas {
   field(desc, isResponse) {
     const { rules } = restField(desc, this.extensions);
     const shape = this.#shape(desc, rules, isResponse);
-    return this.#described(desc, rules, isResponse || this.isRequired(desc) ? shape : orNull(wide(desc, shape)));
+    const needsValue = this.isRequired(desc) || (rules.notEmpty && desc.message === undefined);
+    return this.#described(desc, rules, isResponse || needsValue ? shape : orNull(wide(desc, shape)));
   }
 
   /** Returns the schema of a path or query parameter, which cannot be null. */

@@ -11,12 +11,6 @@ import { checksFor, codecFor } from "./codecs.mjs";
 /** Every client sets these request fields by itself. */
 const automaticFields = ["request_id", "validate_only", "min_index"];
 const cursorFields = { cursor: "cursor", page_token: "next_page_token" };
-/**
- * The fields that narrow what a request applies to. The server treats an empty value as a missing one, which would make
- * the request apply to more than the caller meant, so the SDKs reject an empty value. An `optional` field is exempt,
- * because the server can tell its empty value from a missing one.
- */
-const narrowingFields = /\.(SearchFilter\.\w+|RedeliverWebhookRequest\.event_ids)$/;
 /** The fields that list event types. The protos declare them as plain strings, because they also accept `*`. */
 const eventTypeFields = /\.(SetWebhookRequest\.events|ListEventsRequest\.types)$/;
 
@@ -30,6 +24,13 @@ export function buildModel(schema) {
   const option = (descriptor, name) => getOption(descriptor, extensions[name]);
   const files = schema.files.filter((file) => file.proto.package === "corvo.v1");
   const services = files.flatMap((file) => file.services);
+  /** The messages in `not_empty` fields. The SDKs reject an empty value in any of their fields. */
+  const filters = new Set(
+    files
+      .flatMap((file) => file.messages.flatMap(({ fields }) => fields))
+      .filter((field) => option(field, "field").notEmpty)
+      .map((field) => field.message),
+  );
   const types = new Map();
   const wordTypes = new Map();
 
@@ -124,9 +125,10 @@ export function buildModel(schema) {
       goDisabledDoc: sdk.goDisabledDoc,
       shape: field.fieldKind,
       rejectsEmpty:
-        narrowingFields.test(`${field.parent.typeName}.${field.name}`) &&
+        (rules.notEmpty || filters.has(field.parent)) &&
+        !codec.isConverted &&
         !field.proto.proto3Optional &&
-        (["list", "map"].includes(field.fieldKind) || field.scalar === ScalarType.STRING),
+        (["list", "map"].includes(field.fieldKind) || [ScalarType.STRING, ScalarType.BOOL].includes(field.scalar)),
       mayBeUnset:
         field.fieldKind === "message" ? isTime || !(rules.always || rules.required) : field.proto.proto3Optional,
     };

@@ -788,7 +788,7 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aseconds\x18\x02 \x01(\rR\aseconds\",\n" +
 	"\x16CaptureProfileResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data2\x8b\x05\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data2\x89\x05\n" +
 	"\fAdminService\x12W\n" +
 	"\x06Backup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05admin\x12\x04read\x18\a \x05\x90\x02\x010\x01\x12X\n" +
@@ -799,8 +799,8 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x05admin\x12\x04read\x18\x03 \x05\x90\x02\x010\x01\x12_\n" +
 	"\n" +
 	"ImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n" +
-	"\x05admin\x12\x05write\x18\x06 \x05\x12\x92\x01\n" +
-	"\tPurgeJobs\x12\x1a.corvo.v1.PurgeJobsRequest\x1a\x1b.corvo.v1.PurgeJobsResponse\"L\x92\xb5\x18\x142\x0eINTERNAL_ERROR@\x01`\x01\xa2\xb5\x18\x12\n" +
+	"\x05admin\x12\x05write\x18\x06 \x05\x12\x90\x01\n" +
+	"\tPurgeJobs\x12\x1a.corvo.v1.PurgeJobsRequest\x1a\x1b.corvo.v1.PurgeJobsResponse\"J\x92\xb5\x18\x122\x0eINTERNAL_ERROR@\x01\xa2\xb5\x18\x12\n" +
 	"\x05admin\x12\x05write\x18\a \x05\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/admin/purge\x12m\n" +
 	"\x0eCaptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\xa2\xb5\x18\x11\n" +
 	"\x05debug\x12\x04read\x18\a \x05\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"

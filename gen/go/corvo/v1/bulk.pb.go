@@ -34,8 +34,8 @@ type BulkRequest struct {
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
 	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored.
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
-	// Selects all jobs that match a search. The filter needs at least one condition, and unknown conditions are rejected.
-	// To select every job, set `attempt_min` to 0.
+	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
+	// are rejected. To select every job, set `attempt_min` to 0.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The queue to move the jobs to. It is required for the `move` action.
 	MoveToQueue string `protobuf:"bytes,4,opt,name=move_to_queue,json=moveToQueue,proto3" json:"move_to_queue,omitempty"`
@@ -323,8 +323,8 @@ type PreviewBulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The action to preview, such as `retry` or `delete`. It determines which of the matching jobs are eligible.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// Selects all jobs that match a search. The filter needs at least one condition, and unknown conditions are rejected.
-	// To select every job, set `attempt_min` to 0.
+	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
+	// are rejected. To select every job, set `attempt_min` to 0.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -1374,11 +1374,11 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8e\x04\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x91\x04\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12\x17\n" +
-	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x126\n" +
-	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\x06\x8a\xb5\x18\x02P\x01R\x06filter\x12+\n" +
+	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x129\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\t\x8a\xb5\x18\x05P\x01\xe8\x01\x01R\x06filter\x12+\n" +
 	"\rmove_to_queue\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vmoveToQueue\x12G\n" +
 	"\bpriority\x18\x05 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12\x14\n" +
 	"\x05async\x18\x06 \x01(\bR\x05async\x12\x14\n" +
@@ -1405,10 +1405,10 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a:\n" +
 	"\fSkippedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x92\x01\n" +
 	"\x12PreviewBulkRequest\x12!\n" +
-	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x128\n" +
-	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\b\x8a\xb5\x18\x04P\x01X\x01R\x06filter\x12\x1c\n" +
+	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12;\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x02\n" +
 	"\x13PreviewBulkResponse\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\"\n" +

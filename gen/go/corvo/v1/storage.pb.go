@@ -413,13 +413,13 @@ const file_corvo_v1_storage_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x16\n" +
-	"\x14SetTextIndexResponse2\xa9\x04\n" +
-	"\x0eStorageService\x12\xae\x01\n" +
-	"\fSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"_\x92\xb5\x18\x13*\x02ok2\vQUEUE_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bl\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/queues/{name}/retention\x12\xb4\x01\n" +
-	"\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"\\\x92\xb5\x18\x13*\x02ok2\vQUEUE_ERROR`\x01\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bm\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xae\x01\n" +
-	"\fSetTextIndex\x12\x1d.corvo.v1.SetTextIndexRequest\x1a\x1e.corvo.v1.SetTextIndexResponse\"_\x92\xb5\x18\x13*\x02ok2\vQUEUE_ERROR`\x01\xa2\xb5\x18\x13\n" +
+	"\x14SetTextIndexResponse2\xa3\x04\n" +
+	"\x0eStorageService\x12\xac\x01\n" +
+	"\fSetRetention\x12\x1d.corvo.v1.SetRetentionRequest\x1a\x1e.corvo.v1.SetRetentionResponse\"]\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bl\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/queues/{name}/retention\x12\xb2\x01\n" +
+	"\x0fRemoveRetention\x12 .corvo.v1.RemoveRetentionRequest\x1a!.corvo.v1.RemoveRetentionResponse\"Z\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
+	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\bm\x82\xd3\xe4\x93\x02!*\x1f/api/v1/queues/{name}/retention\x12\xac\x01\n" +
+	"\fSetTextIndex\x12\x1d.corvo.v1.SetTextIndexRequest\x1a\x1e.corvo.v1.SetTextIndexResponse\"]\x92\xb5\x18\x11*\x02ok2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05write\x18\x06 \x02\xaa\xb5\x18\x02\bn\x82\xd3\xe4\x93\x02%:\x01*\" /api/v1/queues/{name}/text-indexB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (

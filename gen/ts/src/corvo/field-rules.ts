@@ -729,7 +729,7 @@ export const DeleteSubscriptionRequestRules = /*@__PURE__*/ (() => ({
 export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, maxLength: 64 },
   url: { ...noRules, required: true, maxLength: 2048, format: 4 },
-  events: { ...noRules, maxItems: 64, items: { ...noRules, maxLength: 64 } },
+  events: { ...noRules, maxItems: 64, items: { ...noRules, required: true, maxLength: 64 } },
   secret: { ...noRules, maxLength: 256 },
   retryLimit: { ...noRules, max: 100 },
   queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
@@ -748,7 +748,7 @@ export const ListWebhookDeliveriesRequestRules = /*@__PURE__*/ (() => ({
 
 export const RedeliverWebhookRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, required: true, maxLength: 64, names: 4 },
-  eventIds: { ...noRules, maxItems: 1000, items: { ...noRules, maxLength: 64 } },
+  eventIds: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 64 } },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 

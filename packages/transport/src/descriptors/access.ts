@@ -4,7 +4,7 @@
 
 import type { DescExtension, DescField, DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { optionOf } from "./options.js";
-import { type RestExtensions, restBindings } from "./rest-rules.js";
+import { type RestExtensions, type RestMethodRules, restBindings } from "./rest-rules.js";
 
 export interface AccessExtensions extends RestExtensions {
   /** The extension `corvo.options.v1.access`. */
@@ -70,7 +70,7 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
       `has no access rule; write: option (corvo.options.v1.access) = {resource: "…", action: "read", caller: CALLER_READER, scope: SCOPE_JOB}; (see proto/corvo/options/v1/options.proto)`,
     );
   }
-  const { resource, action, caller, scope, cost, unlimited, daily, app } = access;
+  const { resource, action, caller, scope, cost, unlimited, app } = access;
   if (resource === "") fail("access has no resource");
   if (!actions.has(action)) fail(`access.action "${action}" must be one of ${[...actions].join(", ")}`);
   if (caller === 0) fail("access.caller is required");
@@ -101,9 +101,24 @@ export function accessOf(method: DescMethod, extensions: AccessExtensions): Acce
     scope,
     cost: costField,
     unlimited,
-    audited: action !== "read" && caller !== Caller.worker && !daily,
+    audited: isAudited(access),
     roles: builtInRoles.filter((role) => roles.includes(role) || (app && role === "app")),
   };
+}
+
+function isAudited({ action, caller, daily }: RawAccess): boolean {
+  return action !== "read" && caller !== Caller.worker && !daily;
+}
+
+/**
+ * Reports whether a method rejects unknown fields at every depth of its request. Audited methods do, because a
+ * misspelled restriction would make them change more than the caller intended. codeQ's API keeps its own rules.
+ */
+export function isStrictMethod(method: DescMethod, extensions: AccessExtensions): boolean {
+  const rules = optionOf<RestMethodRules>(method, extensions.method);
+  if (rules?.knownOnly) return true;
+  const access = optionOf<RawAccess>(method, extensions.access);
+  return access !== undefined && isAudited(access) && !rules?.ignoresUnknown && !rules?.plainErrors;
 }
 
 /** Returns what a field names, as a value of `Names`. Throws if the field has the option but is not a string. */

@@ -36,6 +36,7 @@ export interface RestMethodRules {
   errorCodeAlways: boolean;
   refusedWith400: boolean;
   plainErrors: string;
+  ignoresUnknown: boolean;
   knownOnly: boolean;
 }
 
@@ -50,6 +51,7 @@ export interface RestFieldRules {
   keepNull: boolean;
   listKey: string;
   knownOnly: boolean;
+  notEmpty: boolean;
   freeText: boolean;
   restAlias: string;
   knownWords: string;
@@ -101,6 +103,7 @@ const noMethodRules: RestMethodRules = {
   errorCodeAlways: false,
   refusedWith400: false,
   plainErrors: "",
+  ignoresUnknown: false,
   knownOnly: false,
 };
 const noFieldRules: RestFieldRules = {
@@ -113,6 +116,7 @@ const noFieldRules: RestFieldRules = {
   keepNull: false,
   listKey: "",
   knownOnly: false,
+  notEmpty: false,
   freeText: false,
   restAlias: "",
   knownWords: "",

@@ -14,12 +14,14 @@ import {
 } from "@bufbuild/protobuf";
 import { limits, manyPartsRefusal } from "@corvo/protocol";
 import { type Call, canceled, RpcError, rejected } from "../calls/handler.js";
+import { isStrictMethod } from "../descriptors/access.js";
+import { extensions } from "../descriptors/extensions.js";
 import { uncountedBytesMax } from "../limits/memory-budget.js";
 import { Turn } from "../limits/turn.js";
 import { convertInTurns } from "./conversion-queue.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./decode-in-parts.js";
 import { jsonSteps } from "./encode-in-steps.js";
-import { rejectUnknownFields, strictFields } from "./known-fields.js";
+import { checkJson, messageCheck } from "./known-fields.js";
 import { ListCounter } from "./list-counter.js";
 import {
   type JsonExcess,
@@ -78,7 +80,7 @@ function fitsTurn(bytes: number): boolean {
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /**
- * Returns the codec for protobuf's JSON mapping. It ignores unknown fields (except inside `known_only` fields), accepts
+ * Returns the codec for protobuf's JSON mapping. It ignores unknown fields (but see known-fields.ts), accepts
  * both spellings of a name, and writes lowerCamelCase.
  */
 export function jsonCodec(method: DescMethod, registry: Registry | undefined, valueBytesMax?: number): MessageCodec {
@@ -90,15 +92,16 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
     if (json === undefined) throw canceled();
     return json;
   };
-  const strict = strictFields(method.input);
+  const isStrict = isStrictMethod(method, extensions);
+  const check = messageCheck(method.input, isStrict);
   const decode = (wire: Uint8Array, firstItem: number, lists?: ListCounter): Uint8Array => {
     const excess = jsonExcess(wire);
     if (excess !== undefined) throw new RpcError("invalid_argument", "", excessText[excess]);
     try {
       const json = JSON.parse(utf8.decode(wire)) as JsonValue;
       lists?.count(method.input, json);
-      const message = fromJson(method.input, json, { ignoreUnknownFields: true, registry });
-      if (strict !== undefined) rejectUnknownFields(strict, json, "", firstItem);
+      if (check !== undefined) checkJson(check, json, "", firstItem);
+      const message = fromJson(method.input, json, { ignoreUnknownFields: !isStrict, registry });
       return toBinary(method.input, message);
     } catch (cause) {
       throw unreadable(cause);

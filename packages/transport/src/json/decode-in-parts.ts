@@ -100,7 +100,8 @@ async function eachPiece(
     end = cursor.at;
     checkLength(end - at, valueBytesMax);
   }
-  if (start >= 0) take(start, end, first);
+  // An empty list is decoded too, because its field may reject it.
+  take(Math.max(start, 0), end, first);
 }
 
 function tooMuch(what: string): RpcError {

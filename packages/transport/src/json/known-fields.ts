@@ -1,4 +1,5 @@
-// Enforces the `known_only` option in the JSON of Connect and gRPC, where unknown fields are otherwise ignored.
+// Rejects the unknown fields and empty values that the decoder would silently drop from the JSON of Connect and gRPC.
+// It enforces `isStrictMethod` and the options `known_only` and `not_empty`.
 
 import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { rejected } from "../calls/handler.js";
@@ -6,68 +7,76 @@ import { extensions } from "../descriptors/extensions.js";
 import { optionOf } from "../descriptors/options.js";
 import type { RestFieldRules } from "../descriptors/rest-rules.js";
 
-/** The fields of a message that are or contain `known_only` fields, by both spellings of their names. */
-type StrictFields = ReadonlyMap<string, StrictField>;
-
-interface StrictField {
-  /** The name in the proto, for error messages. */
-  name: string;
-  kind: "one" | "list" | "map";
-  /** The field names that its message may contain, or undefined if unknown fields are ignored. */
-  known: ReadonlySet<string> | undefined;
-  inner: StrictFields | undefined;
+interface MessageCheck {
+  knownOnly: boolean;
+  /** The message's fields, by both spellings of their names. */
+  fields: ReadonlyMap<string, FieldCheck>;
 }
 
-/** Finds the `known_only` fields of a message. Returns undefined if it has none at any depth. */
-export function strictFields(message: DescMessage, above: readonly DescMessage[] = []): StrictFields | undefined {
-  if (above.includes(message)) return undefined; // A recursive message is checked at its first occurrence.
-  const strict = new Map<string, StrictField>();
-  for (const field of message.fields) {
-    if (field.message === undefined) continue;
-    const known = optionOf<RestFieldRules>(field, extensions.field)?.knownOnly
-      ? new Set(field.message.fields.flatMap(spellings))
-      : undefined;
-    const inner = strictFields(field.message, [...above, message]);
-    if (known === undefined && inner === undefined) continue;
-    for (const name of spellings(field))
-      strict.set(name, {
-        name: field.name,
-        kind: field.fieldKind === "message" ? "one" : field.fieldKind,
-        known,
-        inner,
-      });
-  }
-  return strict.size === 0 ? undefined : strict;
+interface FieldCheck {
+  desc: DescField;
+  notEmpty: boolean;
+  inner: MessageCheck | undefined;
+}
+
+/** Returns the error message for an empty value in a `not_empty` field. */
+export function emptyFieldText(field: string): string {
+  return `The field "${field}" is empty or false, so it would not restrict anything. Give it a value, or leave it out.`;
 }
 
 /**
- * Throws if there is an unknown field inside a `known_only` field. Otherwise a misspelled filter would match more than
- * intended.
+ * Collects what must be checked in a message, or returns undefined if there is nothing at any depth. `above` lists the
+ * fields that lead to the message.
  */
-export function rejectUnknownFields(fields: StrictFields, json: unknown, path = "", firstItem = 0): void {
-  if (typeof json !== "object" || json === null) return; // The decoder reports a value that is not a message.
-  for (const [key, value] of Object.entries(json)) {
-    const field = fields.get(key);
-    if (field === undefined) continue;
-    const at = path + field.name;
-    if (field.kind === "list" && Array.isArray(value))
-      for (const [i, one] of value.entries()) within(field, one, `${at}[${firstItem + i}].`);
-    else if (field.kind === "map" && typeof value === "object" && value !== null) {
-      for (const [name, one] of Object.entries(value)) within(field, one, `${at}.${name.slice(0, 100)}.`);
-    } else within(field, value, `${at}.`);
+export function messageCheck(
+  message: DescMessage,
+  isStrict: boolean,
+  above: readonly DescField[] = [],
+): MessageCheck | undefined {
+  // A recursive message is checked at its first occurrence.
+  if (above.some(({ parent }) => parent === message)) return undefined;
+  const rulesOf = (field?: DescField) => field && optionOf<RestFieldRules>(field, extensions.field);
+  const outer = rulesOf(above.at(-1));
+  const knownOnly = isStrict || outer?.knownOnly === true;
+  const checks = message.fields.map((desc) => ({
+    desc,
+    notEmpty: Boolean(outer?.notEmpty || (desc.fieldKind !== "message" && rulesOf(desc)?.notEmpty)),
+    inner: desc.message && messageCheck(desc.message, isStrict, [...above, desc]),
+  }));
+  if (!knownOnly && !checks.some(({ notEmpty, inner }) => notEmpty || inner)) return undefined;
+  const fields = new Map<string, FieldCheck>();
+  for (const check of checks) fields.set(check.desc.name, check).set(check.desc.jsonName, check);
+  return { knownOnly, fields };
+}
+
+/** Throws if a message has an unknown field or an empty value where that is not allowed. */
+export function checkJson({ knownOnly, fields }: MessageCheck, json: unknown, path = "", firstItem = 0): void {
+  if (!isObject(json) || Array.isArray(json)) return; // The decoder reports a value that is not a message.
+  for (const key in json) {
+    const check = fields.get(key);
+    if (check === undefined && knownOnly) {
+      const field = path + key.slice(0, 100);
+      throw rejected("INVALID_VALUE", `invalid JSON: ${field} is not a known field`, { field });
+    }
+    if (check === undefined || (!check.notEmpty && check.inner === undefined)) continue;
+    const { desc, notEmpty, inner } = check;
+    const value = json[key];
+    const field = path + desc.name;
+    if (notEmpty && isEmpty(desc, value)) throw rejected("INVALID_VALUE", emptyFieldText(field), { field });
+    if (inner === undefined || !isObject(value)) continue;
+    if (Array.isArray(value))
+      for (const [i, one] of value.entries()) checkJson(inner, one, `${field}[${firstItem + i}].`);
+    else if (desc.fieldKind === "map")
+      for (const name in value) checkJson(inner, value[name], `${field}.${name.slice(0, 100)}.`);
+    else checkJson(inner, value, `${field}.`);
   }
 }
 
-function within({ known, inner }: StrictField, json: unknown, path: string): void {
-  if (typeof json !== "object" || json === null) return;
-  const unknownName = known && Object.keys(json).find((key) => !known.has(key));
-  if (unknownName !== undefined) {
-    const field = path + unknownName.slice(0, 100);
-    throw rejected("INVALID_VALUE", `invalid JSON: ${field} is not a known field`, { field });
-  }
-  if (inner !== undefined) rejectUnknownFields(inner, json, path);
+function isEmpty(field: DescField, value: unknown): boolean {
+  if (isObject(value)) return Object.keys(value).length === 0;
+  return field.proto.proto3Optional ? value === null : !value;
 }
 
-function spellings(field: DescField): string[] {
-  return [field.name, field.jsonName];
+function isObject(json: unknown): json is Record<string, unknown> {
+  return typeof json === "object" && json !== null;
 }

@@ -148,7 +148,7 @@ export class RestCall extends OpenCall implements Call {
       isPayload: route.body === "raw",
       mustBeJson: route.body === "json" && route.plainErrors === undefined,
     };
-    if (route.body === "none" || announcedBytes(req, rules) === 0) {
+    if ((route.body === "none" && !route.knownOnly) || announcedBytes(req, rules) === 0) {
       req.resume();
       return this.run(nothing);
     }
@@ -210,7 +210,7 @@ export class RestCall extends OpenCall implements Call {
     if (route.plainErrors !== undefined) return;
     context.observe.unknownInput?.(route.verb, route.template);
     if (ignored.meansDryRun) throw ignored.error("To check a request without executing it, set validate_only");
-    if (route.knownOnly)
+    if (route.knownOnly && ignored.hasUnknownName)
       throw ignored.error(
         "Nothing was changed, because ignoring it could have an effect that you did not intend. Correct it",
       );

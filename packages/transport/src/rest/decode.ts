@@ -2,6 +2,7 @@
 // `json-reader.ts` handle scalar values and tokens. It runs once per job, so it works on bytes.
 
 import { limits } from "@corvo/protocol";
+import { emptyFieldText } from "../json/known-fields.js";
 import { JsonValues } from "./decode-values.js";
 import { BodyError } from "./errors.js";
 import { fold, foldName, hashFolded, isFolded } from "./field-names.js";
@@ -97,6 +98,7 @@ export class JsonToProto extends JsonValues {
     this.end = this.buf.length;
     this.preface = "";
     this.trail[this.depth++] = field;
+    if (field.notEmpty && text === "") this.rejectEmpty();
     try {
       if (field.kind === Kind.message || field.kind === Kind.map) this.wrong("cannot be set in the URL");
       if (field.repeated) this.element(field, field.number * 8 + field.wireType);
@@ -110,11 +112,11 @@ export class JsonToProto extends JsonValues {
 
   /** Notes a query parameter that has no effect. */
   ignoreParameter(name: string): void {
-    this.ignore(() => ({ field: name.slice(0, 80), text: `unknown query parameter ${quotedAscii(name)}` }));
+    this.ignore("name", () => ({ field: name.slice(0, 80), text: `unknown query parameter ${quotedAscii(name)}` }));
   }
 
-  private ignore(describe: Parameters<IgnoredInput["add"]>[0]): void {
-    (this.ignored ??= new IgnoredInput()).add(describe);
+  private ignore(...input: Parameters<IgnoredInput["add"]>): void {
+    (this.ignored ??= new IgnoredInput()).add(...input);
   }
 
   /** Adds a string field as bytes, for a raw body. */
@@ -183,9 +185,23 @@ export class JsonToProto extends JsonValues {
 
   protected closeField(field: FieldPlan, base: number, start: number): void {
     const slot = base + field.index * 2;
+    // An empty value writes no bytes, so this is the last place where it differs from an absent one.
+    if (this.out.pos === start && this.needsValue(field)) this.rejectEmpty();
     this.depth--;
     this.seen[slot] = start;
     this.seen[slot + 1] = this.out.pos;
+  }
+
+  /** Reports whether the current field has the option `not_empty`, or is directly inside a message that has it. */
+  private needsValue(field: FieldPlan): boolean {
+    if (field.notEmpty) return field.kind !== Kind.message;
+    const outer = this.depth > 1 ? this.trail[this.depth - 2] : undefined;
+    return typeof outer === "object" && outer.notEmpty;
+  }
+
+  private rejectEmpty(): never {
+    const field = this.path();
+    throw new BodyError(emptyFieldText(field), undefined, { field, reason: "INVALID_VALUE" });
   }
 
   private cut(plan: MessagePlan, base: number, slot: number): void {
@@ -235,7 +251,7 @@ export class JsonToProto extends JsonValues {
       const { message, more } = this.fault("is not a known field");
       throw new BodyError(message, undefined, { field: more.field, reason: "INVALID_VALUE" });
     }
-    this.ignore(() => {
+    this.ignore("name", () => {
       const field = this.path();
       return { field, text: `unknown field ${quotedAscii(field)}` };
     });
@@ -255,7 +271,7 @@ export class JsonToProto extends JsonValues {
     this.pos = start;
     const value = this.plainString();
     if (words.some((word) => String(word) === value)) return; // The word was written with escapes.
-    this.ignore(() => {
+    this.ignore("value", () => {
       const field = this.path();
       return { field, text: `unknown value ${quotedAscii(value)} in ${quotedAscii(field)} (use ${words.join(", ")})` };
     });

@@ -108,7 +108,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     if (one !== undefined && many !== undefined) one.list = { listField, by: many };
   }
   for (const { template, field } of options.redundant ?? [])
-    table.endpoints.find((it) => it.binding.template === template)?.redundant.push(field);
+    for (const endpoint of table.endpoints) if (endpoint.binding.template === template) endpoint.redundant.push(field);
   const limits = resolveLimits(options.limits);
   const { scanJson, clock = systemClock } = options;
   const context: RestContext = {

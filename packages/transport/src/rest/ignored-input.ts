@@ -1,5 +1,6 @@
 // Clients of Corvo v0.3 may send fields and values that have no meaning, so REST accepts them. A typo must still be
 // noticed: the response lists what was ignored in the header `Corvo-Warning`, and a strict server rejects the request.
+// A strict method (see `isStrictMethod`) rejects unknown fields on every server.
 import { BodyError } from "./errors.js";
 
 export const warningHeader = "Corvo-Warning";
@@ -17,9 +18,12 @@ interface Ignored {
 export class IgnoredInput {
   private readonly listed: Ignored[] = [];
   private count = 0;
+  /** Whether a field or query parameter is unknown, as opposed to only the value of a known one. */
+  hasUnknownName = false;
 
   /** `describe` is called only for the first few, because it costs more than reading the field. */
-  add(describe: () => Ignored): void {
+  add(unknown: "name" | "value", describe: () => Ignored): void {
+    this.hasUnknownName ||= unknown === "name";
     if (this.count++ < listedMax) this.listed.push(describe());
   }
 

@@ -88,6 +88,8 @@ export interface FieldPlan {
   readonly listKey: Uint8Array | undefined;
   /** Whether unknown fields inside this message are an error. */
   readonly knownOnly: boolean;
+  /** Whether an empty value is an error. For a message, this applies to each of its fields instead. */
+  readonly notEmpty: boolean;
   /** Whether invalid Unicode is replaced with U+FFFD instead of being rejected. */
   readonly freeText: boolean;
   /** If this is set, only these values have a meaning, and any other value is reported as ignored. */
@@ -226,6 +228,7 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     asText: false,
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
+    notEmpty: rules.notEmpty,
     freeText: rules.freeText,
     knownWords: rules.knownWords === "" ? undefined : rules.knownWords.split(" ").map((word) => Buffer.from(word)),
     zeroOut: Buffer.from(repeated ? "[]" : zeroText(kind, enumOf)),
@@ -271,6 +274,7 @@ function entryPart(
       asText: false,
       listKey: undefined,
       knownOnly: false,
+      notEmpty: false,
       freeText: false,
       knownWords: undefined,
       key: undefined,

@@ -31,7 +31,8 @@ export function requestMessage(context: RestContext, head: RequestHead, body: Ui
   const { route } = head;
   addHead(decoder, head);
   if (route.rawBody !== undefined) decoder.bytes(route.rawBody, context.rawText(body));
-  if (route.body === "json" && !(route.bodyOptional && isBlank(body))) decoder.body(route.input, body);
+  // A strict route reads a body even if it needs none, so that a DELETE cannot overlook a condition or a dry run.
+  else if ((route.body === "json" && !route.bodyOptional) || !isBlank(body)) decoder.body(route.input, body);
   head.ignored = decoder.ignored;
   return decoder.take();
 }

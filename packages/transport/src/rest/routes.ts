@@ -2,6 +2,7 @@
 
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { methodPath, type Route, type UnaryHandler } from "../calls/handler.js";
+import { isStrictMethod } from "../descriptors/access.js";
 import { extensions } from "../descriptors/extensions.js";
 import { optionOf } from "../descriptors/options.js";
 import {
@@ -51,7 +52,7 @@ export interface RestRoute {
    * that cannot be parsed.
    */
   readonly plainErrors: string | undefined;
-  /** Whether unknown input is an error even without `--strict-requests`. */
+  /** Whether unknown fields and query parameters are an error even without `--strict-requests`. */
   readonly knownOnly: boolean;
   /** The route that serves the request instead if its body has a list in `listField` (see `RestOptions.lists`). */
   readonly list: { listField: string; route: RestRoute } | undefined;
@@ -213,6 +214,6 @@ function restRoute({ route, binding, list, redundant }: RestEndpoint): RestRoute
     errorCode: rules.errorCode,
     refusedWith400: rules.refusedWith400,
     plainErrors: rules.plainErrors || undefined,
-    knownOnly: rules.knownOnly,
+    knownOnly: isStrictMethod(method, extensions),
   };
 }

@@ -359,9 +359,9 @@ class AccessBase(Calls):
         request = auth_pb2.SetApiKeyRequest(
             name=name,
             key=key,
-            namespace=namespace,
+            namespace=None if namespace is None else convert.not_empty("namespace", namespace),
             role=role,
-            queue_scope=queue_scope,
+            queue_scope=None if queue_scope is None else convert.not_empty("queue_scope", queue_scope),
             expires_at=None if expires_at is None else convert.moment("expires_at", expires_at).isoformat(),
             enabled=enabled,
         )
@@ -682,7 +682,7 @@ class SearchBase(Calls):
             action: The action to preview, such as `retry` or `delete`. It determines which of the matching
                 jobs are eligible.
             filter: Selects all jobs that match a search. The filter needs at least one condition, and
-                unknown conditions are rejected. To select every job, set `attempt_min` to 0.
+                unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
         """
         request = bulk_pb2.PreviewBulkRequest(
             action=convert.one_of("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
@@ -2452,7 +2452,7 @@ class SyncSearchBase(SyncCalls):
             action: The action to preview, such as `retry` or `delete`. It determines which of the matching
                 jobs are eligible.
             filter: Selects all jobs that match a search. The filter needs at least one condition, and
-                unknown conditions are rejected. To select every job, set `attempt_min` to 0.
+                unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
         """
         return run(self._calls.preview(action, filter))
 

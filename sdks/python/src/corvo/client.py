@@ -187,6 +187,11 @@ def connection(
     """Validates the options, and fills in defaults from the environment. Raises `ValueError` for an invalid option."""
     if follow_leader is None:
         follow_leader = _variable("CORVO_FOLLOW_LEADER", "true", "false", "1", "0") in ("true", "1")
+    if namespace is None:
+        namespace = os.environ.get("CORVO_NAMESPACE")
+    # For the server's admin, a request without a namespace applies to all namespaces.
+    if namespace is not None and not namespace.strip():
+        raise ValueError("namespace (CORVO_NAMESPACE) is empty; name a namespace, or leave it unset")
     chosen = one_of("transport", transport, _TRANSPORTS) if transport else _variable("CORVO_TRANSPORT", *_TRANSPORTS)
     urls = addresses(url or os.environ.get("CORVO_SERVER") or DEFAULT_URL)
     servers = Servers(urls, tls or Tls(), follow_leader=follow_leader, http1_only=chosen == "http1")
@@ -196,7 +201,7 @@ def connection(
         timeout=seconds("timeout", timeout, 0.001),
         tries=whole("tries", tries, 1, 1_000_000),
         api_key=api_key or os.environ.get("CORVO_API_KEY"),
-        namespace=namespace or os.environ.get("CORVO_NAMESPACE"),
+        namespace=namespace,
         bearer_token=bearer_token,
     )
 

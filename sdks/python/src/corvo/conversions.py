@@ -91,9 +91,10 @@ def items(name: str, values: Sequence[T]) -> Sequence[T]:
 
 
 def not_empty(name: str, value: T) -> T:
-    """Rejects an empty string, list or dict as a condition, because the server would ignore the condition."""
+    """Rejects False and an empty string, list or dict as a restriction, because the server would ignore it."""
     if not value:
-        raise ValueError(f"{name} is empty, which would match everything; pass a value, or leave {name} out")
+        given = "False" if isinstance(value, bool) else "empty"
+        raise ValueError(f"{name} is {given}, which would match everything; pass a value, or leave {name} out")
     return value
 
 

@@ -30,7 +30,7 @@ import { completeBackup } from "../../backup/complete-backup.js";
 import type { BackupDeps } from "../../backup/deps.js";
 import { exportJobs } from "../../backup/export-jobs.js";
 import { importJobs } from "../../backup/import-jobs.js";
-import { isDryRun, RestoreQuery, receiveBackup } from "../../backup/restore-http.js";
+import { checkParameters, isDryRun, RestoreQuery, receiveBackup } from "../../backup/restore-http.js";
 import { goroutines, type PprofPage, type Wait, waits } from "../../monitoring/profiling/pprof-waits.js";
 import { captureProfile, pprofCpu, pprofHeap } from "../../monitoring/profiling/profile.js";
 import { chosenNamespace } from "../../rpc/admin-caller.js";
@@ -142,6 +142,7 @@ const places: Record<string, Place> = {
     method: (query) => (query.get("format") === "archive" ? "Backup" : "ExportJobs"),
     code: "BACKUP_ERROR",
     serve(context, call, caller) {
+      checkParameters(call.query, ["format", "namespace"]);
       const format = call.query.get("format") ?? "";
       const namespace = call.query.get("namespace") ?? "";
       if (format === "archive" && namespace !== "")

@@ -524,7 +524,12 @@ type FieldRules struct {
 	// Letter case and surrounding whitespace are ignored when the text is compared with `words`.
 	IgnoreCase bool `protobuf:"varint,27,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
 	// A lower `max_items` that applies to REST requests.
-	RestMaxItems  uint32 `protobuf:"varint,28,opt,name=rest_max_items,json=restMaxItems,proto3" json:"rest_max_items,omitempty"`
+	RestMaxItems uint32 `protobuf:"varint,28,opt,name=rest_max_items,json=restMaxItems,proto3" json:"rest_max_items,omitempty"`
+	// The field narrows what a request applies to, so a request may omit it but must not send `""`, `[]`, `{}`, `false`
+	// or `null`. The server rejects these values in JSON and in a URL. Binary protobuf cannot express them, so the SDKs
+	// reject them before they encode a request. On a message field, the rule applies to each field of that message.
+	// An `optional` field may have its zero value, which differs from an absent one.
+	NotEmpty      bool `protobuf:"varint,29,opt,name=not_empty,json=notEmpty,proto3" json:"not_empty,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -769,7 +774,14 @@ func (x *FieldRules) GetRestMaxItems() uint32 {
 	return 0
 }
 
-// Options of one method. They affect only REST.
+func (x *FieldRules) GetNotEmpty() bool {
+	if x != nil {
+		return x.NotEmpty
+	}
+	return false
+}
+
+// Options of one method. Except for the rules on unknown fields, they affect only REST.
 type MethodRules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// HTTP status of a success. Default: 200.
@@ -801,10 +813,13 @@ type MethodRules struct {
 	// its Content-Type is, and what follows its first JSON value is ignored. Other HTTP methods of the path get 404.
 	PlainErrors string `protobuf:"bytes,11,opt,name=plain_errors,json=plainErrors,proto3" json:"plain_errors,omitempty"`
 	// True: unknown fields of the request are an error, even without `--strict-requests`. This is `FieldRules.known_only`
-	// for a whole request. Use it for methods that delete many jobs.
-	KnownOnly     bool `protobuf:"varint,12,opt,name=known_only,json=knownOnly,proto3" json:"known_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// for a whole request. Methods that the audit log records have this rule by default.
+	KnownOnly bool `protobuf:"varint,12,opt,name=known_only,json=knownOnly,proto3" json:"known_only,omitempty"`
+	// True: unknown fields are ignored although the audit log records the method. Use it for methods that a newer node
+	// calls on an older one during an upgrade.
+	IgnoresUnknown bool `protobuf:"varint,13,opt,name=ignores_unknown,json=ignoresUnknown,proto3" json:"ignores_unknown,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MethodRules) Reset() {
@@ -917,6 +932,13 @@ func (x *MethodRules) GetPlainErrors() string {
 func (x *MethodRules) GetKnownOnly() bool {
 	if x != nil {
 		return x.KnownOnly
+	}
+	return false
+}
+
+func (x *MethodRules) GetIgnoresUnknown() bool {
+	if x != nil {
+		return x.IgnoresUnknown
 	}
 	return false
 }
@@ -1786,7 +1808,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xbb\a\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xd8\a\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1825,10 +1847,11 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x0etruncate_bytes\x18\x1a \x01(\rR\rtruncateBytes\x12\x1f\n" +
 	"\vignore_case\x18\x1b \x01(\bR\n" +
 	"ignoreCase\x12$\n" +
-	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItemsB\x06\n" +
+	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItems\x12\x1b\n" +
+	"\tnot_empty\x18\x1d \x01(\bR\bnotEmptyB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
-	"\x06_above\"\xb5\x03\n" +
+	"\x06_above\"\xde\x03\n" +
 	"\vMethodRules\x12%\n" +
 	"\x0esuccess_status\x18\x01 \x01(\x05R\rsuccessStatus\x12\x1d\n" +
 	"\n" +
@@ -1846,7 +1869,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	" \x01(\bR\x0erefusedWith400\x12!\n" +
 	"\fplain_errors\x18\v \x01(\tR\vplainErrors\x12\x1d\n" +
 	"\n" +
-	"known_only\x18\f \x01(\bR\tknownOnly\"\xf7\x01\n" +
+	"known_only\x18\f \x01(\bR\tknownOnly\x12'\n" +
+	"\x0fignores_unknown\x18\r \x01(\bR\x0eignoresUnknown\"\xf7\x01\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +

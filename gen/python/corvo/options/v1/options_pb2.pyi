@@ -183,6 +183,7 @@ class FieldRules(_message.Message):
     TRUNCATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     IGNORE_CASE_FIELD_NUMBER: _ClassVar[int]
     REST_MAX_ITEMS_FIELD_NUMBER: _ClassVar[int]
+    NOT_EMPTY_FIELD_NUMBER: _ClassVar[int]
     json_text: bool
     rest_name: str
     always: bool
@@ -213,7 +214,8 @@ class FieldRules(_message.Message):
     truncate_bytes: int
     ignore_case: bool
     rest_max_items: int
-    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ...) -> None: ...
+    not_empty: bool
+    def __init__(self, json_text: _Optional[bool] = ..., rest_name: _Optional[str] = ..., always: _Optional[bool] = ..., hidden: _Optional[bool] = ..., json_object: _Optional[bool] = ..., unit: _Optional[str] = ..., keep_null: _Optional[bool] = ..., names: _Optional[_Union[Names, str]] = ..., list_key: _Optional[str] = ..., known_only: _Optional[bool] = ..., required: _Optional[bool] = ..., max_length: _Optional[int] = ..., min_items: _Optional[int] = ..., max_items: _Optional[int] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., above: _Optional[float] = ..., words: _Optional[_Iterable[str]] = ..., pattern: _Optional[str] = ..., format: _Optional[_Union[Format, str]] = ..., items: _Optional[_Union[FieldRules, _Mapping]] = ..., refusal: _Optional[str] = ..., free_text: _Optional[bool] = ..., rest_alias: _Optional[str] = ..., known_words: _Optional[str] = ..., max_bytes: _Optional[int] = ..., payload: _Optional[bool] = ..., truncate_bytes: _Optional[int] = ..., ignore_case: _Optional[bool] = ..., rest_max_items: _Optional[int] = ..., not_empty: _Optional[bool] = ...) -> None: ...
 
 class MethodRules(_message.Message):
     __slots__ = ()
@@ -229,6 +231,7 @@ class MethodRules(_message.Message):
     REFUSED_WITH_400_FIELD_NUMBER: _ClassVar[int]
     PLAIN_ERRORS_FIELD_NUMBER: _ClassVar[int]
     KNOWN_ONLY_FIELD_NUMBER: _ClassVar[int]
+    IGNORES_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
     success_status: int
     flag_field: str
     flagged_status: int
@@ -241,7 +244,8 @@ class MethodRules(_message.Message):
     refused_with_400: bool
     plain_errors: str
     known_only: bool
-    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ...) -> None: ...
+    ignores_unknown: bool
+    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ..., known_only: _Optional[bool] = ..., ignores_unknown: _Optional[bool] = ...) -> None: ...
 
 class Access(_message.Message):
     __slots__ = ()

@@ -1,45 +1,44 @@
 // Checks a binary protobuf request before a handler decodes it.
 
-import type { DescMessage } from "@bufbuild/protobuf";
+import type { DescField, DescMessage, DescMethod } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { manyPartsRefusal } from "@corvo/protocol";
 import { RpcError, rejected } from "../../calls/handler.js";
+import { isStrictMethod } from "../../descriptors/access.js";
 import { extensions } from "../../descriptors/extensions.js";
 import { optionOf } from "../../descriptors/options.js";
 import type { RestFieldRules } from "../../descriptors/rest-rules.js";
 
-/** Throws if a protobuf message has too many fields and items, or an unknown field inside a `known_only` field. */
-export function checkMessage(type: DescMessage, message: Uint8Array): void {
-  const refusal = manyPartsRefusal(type, message);
+/** Throws if a protobuf request has too many fields and items, or an unknown field where that is not allowed. */
+export function checkMessage(method: DescMethod, message: Uint8Array): void {
+  const refusal = manyPartsRefusal(method.input, message);
   if (refusal) throw new RpcError(refusal.code, refusal.reason, refusal.message);
-  checkKnownFields(type, message);
+  const { isStrict, knownOnly } = rulesOf(method);
+  if (isStrict) checkKnownFields(method.input, message, []);
+  else if (knownOnly.length > 0)
+    for (const [number, part] of partsOf(message)) {
+      const field = knownOnly.find((one) => one.number === number);
+      if (field?.message) checkKnownFields(field.message, part, [field.name]);
+    }
 }
 
-/** A request's `known_only` fields by number, each with its name and the field numbers that its message may contain. */
-type KnownOnly = ReadonlyMap<number, { name: string; known: ReadonlySet<number> }>;
-const rules = new WeakMap<DescMessage, KnownOnly>();
-
 /**
- * Rejects a request that has an unknown field inside a `known_only` field. Decoders drop such fields, and a filter that
- * has lost a condition would match more than intended. Malformed messages pass here, and fail when they are decoded.
+ * Rejects a message that has an unknown field at any depth. Decoders drop such fields, and a request that has lost a
+ * condition would apply to more than intended. Malformed messages pass here, and fail when they are decoded.
  */
-function checkKnownFields(type: DescMessage, bytes: Uint8Array): void {
-  const knownOnly = rulesOf(type);
-  if (knownOnly.size === 0) return;
+function checkKnownFields(type: DescMessage, bytes: Uint8Array, path: readonly string[]): void {
   for (const [number, part] of partsOf(bytes)) {
-    const rule = knownOnly.get(number);
-    if (rule === undefined) continue;
-    for (const [inner] of partsOf(part)) {
-      if (rule.known.has(inner)) continue;
-      const { name } = rule;
+    const known = type.fields.find((field) => field.number === number);
+    if (known === undefined) {
+      const field = path.join(".") || undefined;
       throw rejected(
         "INVALID_VALUE",
-        `The ${name} contains a condition that this server does not know (protobuf field ${inner}). Remove the condition, or upgrade the server.`,
-        {
-          field: name,
-        },
+        `The ${field ?? "request"} contains a field that this server does not know (protobuf field ${number}). Remove the field, or upgrade the server.`,
+        { field },
       );
     }
+    if (known.message !== undefined && known.fieldKind !== "map")
+      checkKnownFields(known.message, part, [...path, known.name]);
   }
 }
 
@@ -61,16 +60,16 @@ function* partsOf(bytes: Uint8Array): Generator<[number: number, content: Uint8A
   }
 }
 
-function rulesOf(type: DescMessage): KnownOnly {
-  const found = rules.get(type);
-  if (found !== undefined) return found;
-  const made = new Map(
-    type.fields.flatMap((field) => {
-      const { name, number } = field;
-      if (field.fieldKind !== "message" || !optionOf<RestFieldRules>(field, extensions.field)?.knownOnly) return [];
-      return [[number, { name, known: new Set(field.message.fields.map((one) => one.number)) }] as const];
-    }),
-  );
-  rules.set(type, made);
-  return made;
+/** For each method, whether it is strict, and the `known_only` messages in its request. */
+const rules = new WeakMap<DescMethod, { isStrict: boolean; knownOnly: DescField[] }>();
+
+function rulesOf(method: DescMethod) {
+  let found = rules.get(method);
+  if (found === undefined) {
+    const knownOnly = method.input.fields.filter(
+      (field) => field.fieldKind === "message" && optionOf<RestFieldRules>(field, extensions.field)?.knownOnly,
+    );
+    rules.set(method, (found = { isStrict: isStrictMethod(method, extensions), knownOnly }));
+  }
+  return found;
 }

@@ -1,0 +1,118 @@
+// An empty or unknown input must never make a request apply to more than its sender meant.
+import { services } from "@corvo/gen/corvo/services.js";
+import { accessOf, restBindings, restExtensions } from "@corvo/transport";
+import { beforeAll, expect, test } from "vitest";
+import { serve } from "./harness.js";
+import type { Rest } from "./rest.js";
+
+let rest: Rest;
+beforeAll(async () => {
+  rest = (await serve({ "admin-password": "secret" })).rest.with({ "x-api-key": "secret" });
+});
+
+const rpc = (method: string, body: object) =>
+  rest.post(`/corvo.v1.${method}`, body, {
+    "content-type": body instanceof Uint8Array ? "application/proto" : "application/json",
+  });
+const rejection = (text: string) => ({ status: 400, text: expect.stringContaining(text) });
+const stateOf = async (id: string) => (await rest.get(`jobs/${id}`)).json.state;
+/** The field number 999 with the value 1. */
+const unknownBytes = [0xb8, 0x3e, 1];
+
+// A newer node must be able to join an older cluster, and only `corvo dev` serves the clock.
+const audited = services
+  .filter(({ typeName, name }) => typeName.startsWith("corvo.v1.") && name !== "DevService")
+  .flatMap(({ methods }) => methods)
+  .filter((one) => one.methodKind === "unary" && accessOf(one, restExtensions).audited && one.name !== "JoinCluster");
+
+test.each(audited)("$name rejects unknown fields in every protocol", async (method) => {
+  const name = `${method.parent.name}/${method.name}`;
+  expect(await rpc(name, { typo: 1 })).toMatchObject(rejection("typo is not a known field"));
+  expect(await rpc(name, Uint8Array.from(unknownBytes))).toMatchObject(rejection("protobuf field 999"));
+  for (const { verb, template } of restBindings(method, restExtensions)) {
+    const path = template.replaceAll(/\{\w+\}/g, "x");
+    expect(await rest.call(verb, path, { typo: 1 })).toMatchObject({ status: 400, json: { field: "typo" } });
+    expect(await rest.call(verb, `${path}?typo=1`, {})).toMatchObject({ status: 400, json: { field: "typo" } });
+  }
+});
+
+test("a misspelled field at any depth leaves a schedule set unchanged", async () => {
+  const schedule = { name: "nightly", cron: "@daily", job: { queue: "q" } };
+  const declare = (body: object) => rest.call("PUT", "schedule-sets/ops", body);
+  expect((await declare({ Schedules: [schedule] })).status).toBe(200);
+  expect((await declare({ schedule: [schedule] })).json.field).toBe("schedule");
+  const nested = { name: "ops", schedules: [{ ...schedule, name: "other", job: { queue: "q", paylod: 1 } }] };
+  const method = "ScheduleService/DeclareSchedules";
+  expect(await declare(nested)).toMatchObject(rejection("schedules[0].job.paylod"));
+  expect(await rpc(method, nested)).toMatchObject(rejection("schedules[0].job.paylod"));
+  expect(await rpc(method, Uint8Array.of(0x12, 3, ...unknownBytes))).toMatchObject(rejection("field 999"));
+  expect((await rest.get("schedules/nightly")).status).toBe(200);
+});
+
+test("a job stays held after an approval that says no, and after a dry run in the body of a DELETE", async () => {
+  const id = await rest.add("held");
+  await rest.post(`jobs/${id}/hold`);
+  expect(await rest.post(`jobs/${id}/approve`, { approved: false })).toMatchObject(rejection("approved"));
+  expect((await rest.call("DELETE", `jobs/${id}`, { validate_only: true })).status).toBe(200);
+  expect(await stateOf(id)).toBe("held");
+});
+
+test.each<[string, unknown]>([
+  ["queue", ""],
+  ["queue", null],
+  ["state", []],
+  ["tags", {}],
+  ["group", ""],
+  ["parent_id", ""],
+  ["created_before", null],
+  ["attempt_max", null],
+  ["limit_key", null],
+  ["has_errors", false],
+])("a bulk filter rejects %s: %j, but a search ignores it", async (name, value) => {
+  const id = await rest.add("kept");
+  const request = { action: "delete", filter: { attempt_min: 0, [name]: value } };
+  const expected = rejection(`filter.${name}`);
+  expect(await rest.post("jobs/bulk", request)).toMatchObject(expected);
+  expect(await rest.post("jobs/bulk", JSON.stringify(request).padEnd(100_000))).toMatchObject(expected);
+  expect(await rest.post("jobs/bulk/preview", request)).toMatchObject(expected);
+  expect(await rpc("BulkService/Bulk", request)).toMatchObject(expected);
+  expect((await rest.post("jobs/search", request.filter)).text).toContain(id);
+});
+
+test.each([
+  { queue: " " },
+  { state: [""] },
+  { payload_jq: " " },
+  { tags: { "": "" } },
+  { created_before: "" },
+  { limit_key: "" },
+])("the blank condition %j deletes nothing", async (condition) => {
+  const id = await rest.add("kept");
+  await rest.post("jobs/bulk", { action: "delete", filter: { attempt_min: 0, ...condition } });
+  expect(await stateOf(id)).toBe("pending");
+});
+
+test.each(["namespace", "queue_scope", "expires_at"])("no key is created with an empty %s", async (field) => {
+  for (const value of ["", " ", null]) {
+    const request = { name: "k", role: "admin", [field]: value };
+    expect(await rest.post("auth/keys", request)).toMatchObject(rejection(field));
+    expect(await rpc("AuthService/SetApiKey", request)).toMatchObject(rejection(field));
+  }
+  expect((await rest.get("auth/keys")).json).toEqual([]);
+});
+
+test("an empty namespace or list of events does not mean all of them", async () => {
+  const bulk = { action: "delete", filter: { state: ["pending"] } };
+  for (const response of [
+    await rest.post("jobs/bulk", bulk, { "x-corvo-namespace": "" }),
+    await rest.post("budgets", { scope: "global", daily_usd: 1, namespace: "" }),
+    await rest.delete("budgets/global/*?namespace="),
+    await rest.get("admin/backup?namespace="),
+    await rest.post("webhooks/wh_1/redeliver", { event_ids: [] }),
+  ])
+    expect(response).toMatchObject(rejection("is empty"));
+});
+
+test("the single sign-on settings can be sent back with their update time, as in Corvo 0.3", async () => {
+  expect((await rest.post("settings/sso", { provider: "", updated_at: "2026-01-01T00:00:00Z" })).status).toBe(200);
+});
