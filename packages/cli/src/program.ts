@@ -17,6 +17,7 @@ import { exitCodes, Failure, usageFailure } from "./core/failure.js";
 import type { Io } from "./core/io.js";
 import { type CommonFlags, colorsFor, failureText, printFailure, Session } from "./core/session.js";
 import { helpTopics } from "./help-topics.js";
+import { rejectEmptyValues } from "./input/empty-values.js";
 import { wrapParagraphs } from "./text/format.js";
 
 const common = "Common options:";
@@ -190,7 +191,7 @@ function buildCommand(
   command.configureHelp({ helpWidth: helpWidth(io) });
   if (spec.raw) {
     command.argument("[arguments...]").allowUnknownOption().passThroughOptions().helpOption(false);
-    command.action(async (args: string[]) => setCode(await runSpec(spec, args, {}, program.opts(), io)));
+    command.action(async () => setCode(await runSpec(spec, command, program.opts(), io)));
     return command;
   }
   for (const arg of spec.args?.split(" ") ?? []) command.addArgument(new Argument(arg));
@@ -218,7 +219,7 @@ function buildCommand(
     const flags = command.opts<Flags>();
     // A command's own --timeout is the time that it waits, not the timeout for a response.
     const common = own("--timeout <duration>") ? { ...flags, timeout: program.opts().timeout } : flags;
-    setCode(await runSpec(spec, command.args, flags, { ...program.opts(), ...common }, io));
+    setCode(await runSpec(spec, command, { ...program.opts(), ...common }, io));
   });
   return command;
 }
@@ -232,15 +233,12 @@ function dropConflictingShortFlag(flags: string, ownFlags: readonly FlagSpec[]):
 }
 
 /** Runs a command. Prints a failure and returns its exit code. */
-async function runSpec(
-  spec: CommandSpec,
-  args: readonly string[],
-  flags: Flags,
-  commonFlags: CommonFlags,
-  io: Io,
-): Promise<number> {
+async function runSpec(spec: CommandSpec, command: Command, commonFlags: CommonFlags, io: Io): Promise<number> {
+  const { args } = command;
+  const flags = command.opts<Flags>();
   let session: Session | undefined;
   try {
+    if (!spec.raw) rejectEmptyValues(spec, command, io.env);
     const context = spec.offline ? undefined : await chosenContext(io, commonFlags.context, commonFlags.server);
     if (context?.readOnly && (spec.mutatesWithoutDryRun || spec.mutates) && !commonFlags.dryRun)
       throw new Failure(exitCodes.notAllowed, `context ${context.name} is read-only`, {

@@ -52,7 +52,8 @@ test("namespaces: limits are shown, set and cleared", async () => {
   await corvo("namespaces limit acme --read-rps 5 --read-burst 10");
   await corvo("namespaces limit acme --clear");
   expect(calls().slice(1)).toEqual([
-    'PUT /api/v1/namespaces/acme/rate-limit {"read_rps":5,"read_burst":10}',
+    "GET /api/v1/namespaces/acme/rate-limit",
+    'PUT /api/v1/namespaces/acme/rate-limit {"write_rps":100,"read_rps":5,"read_burst":10}',
     "PUT /api/v1/namespaces/acme/rate-limit",
   ]);
   expect((await corvo("namespaces limit acme --read-rps many")).code).toBe(2);

@@ -92,14 +92,14 @@ test.each([
   ["enqueue q --use tenant:", "must be LIMIT"],
   ["enqueue q --use tokens:acme=12k", "the cost must be an integer"],
   ["enqueue q --use tokens=0", "from 1 to"],
-  ["enqueue q --group=", "--group must not be empty"],
+  ["enqueue q --group=", "--group is empty"],
   ["enqueue q --hold-on-failure", "needs --sequence"],
   ["enqueue q --sequence s --sequence-mode collect", "--sequence-size must be used together"],
   ["limit set new --concurrency 1", "needs --queues"],
   ["limit set new", "nothing to set"],
   ["limit set new --key k --queues q", "cannot be used together"],
   ["limit pause new --key k --for 0s", "longer than 0"],
-  ["bulk delete --queue q --group= --yes", "--group is empty, which would match every job"],
+  ["bulk delete --queue q --group= --yes", "--group is empty"],
   [`bulk delete --where 'queue:q sequence:""' --yes`, "sequence is empty, which would match every job"],
 ])("corvo %s is a usage error", async (line, text) => {
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(text) });

@@ -34,8 +34,6 @@ test("what cannot be meant is refused before anything is asked or sent", async (
     ["bulk delete --queue q --created-before '' --yes", "--created-before is empty"],
     ["bulk delete --queue q --with-priority '' --yes", "--with-priority is empty"],
     [`bulk delete --where 'queue:"" state:dead' --yes`, "queue is empty"],
-    [`bulk delete --filter '{"queue": "", "state": ["dead"]}' --yes`, '"queue" in --filter is empty'],
-    [`bulk delete --filter '{"queue": "q", "state": []}' --yes`, '"state" in --filter is empty'],
     ["list --queue ''", "--queue is empty"],
     ["budget set queue --daily 2", "needs a target"],
     ["budget set tag acme --daily 2", "key:value"],
@@ -110,6 +108,6 @@ test.each(["search", "list"])("%s rejects an empty flag, which would match every
   expect(await corvo(`${command} --queue ''`)).toMatchObject({
     code: 2,
     out: "",
-    err: expect.stringContaining("--queue is empty, which would match every job"),
+    err: expect.stringContaining("--queue is empty"),
   });
 });

@@ -133,7 +133,7 @@ test("retry looks first and touches what was found; what became of it is said", 
 test("a production context has the number typed; a read-only one does nothing", async () => {
   const context = (marks: string) => ({
     files: { "/config/config.yaml": `current: prod\ncontexts: {prod: {server: "${server.url}", ${marks}}}\n` },
-    env: { CORVO_CONFIG_DIR: "/config", CORVO_SERVER: "" },
+    env: { CORVO_CONFIG_DIR: "/config", CORVO_SERVER: undefined },
   });
   const wrong = await corvo("top", {
     tty: true,

@@ -49,6 +49,7 @@ const setPolicy = rpcCommand("setApprovalPolicy", {
   ],
   omit: ["enabled", "tag_key", "tag_value"],
   overrides: {
+    mode: { mayBeEmpty: true },
     min_cost_usd: "min-cost",
     answer_within_seconds: {
       flag: "answer-within",

@@ -2,7 +2,9 @@
 
 import type { CommandGroup } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
+import type { Session } from "../core/session.js";
 import { guardQueueName, rejectWildcard } from "../input/queues.js";
+import { type FieldOverride, parseField } from "../input/request-flags.js";
 import { rpcCommand } from "./rpc-command.js";
 
 const listBudgets = rpcCommand("listBudgets", {
@@ -31,26 +33,57 @@ const listBudgets = rpcCommand("listBudgets", {
   }),
 });
 
+const limitFlag = (flag: string): FieldOverride => ({
+  flag,
+  parse: (given, session, label) =>
+    given === "none" ? null : parseField(session, { name: flag, kind: "number", help: [] }, label, given),
+});
+
+/** Finds the budget that `corvo budget set` would replace. Several namespaces can have one for the same target. */
+async function findBudget(session: Session, scope: string, target: string) {
+  const budgets = (await session.client.call("listBudgets")).body.filter(
+    (budget) => budget.scope === scope && (scope === "global" || budget.target === target),
+  );
+  if (budgets.length === 0) return undefined;
+  const who = (await session.client.call("whoAmI")).body;
+  // The budgets of the server's admin cover the whole server, unless it has several shards.
+  const isAdmin = who.server_admin && who.namespace === "default";
+  const isServerWide =
+    isAdmin && (await session.client.call("listNamespaces")).body.every(({ shard }) => shard === undefined);
+  const owner = isServerWide ? "" : who.namespace;
+  return budgets.find(({ namespace = "" }) => namespace === owner);
+}
+
 const setBudget = rpcCommand("setBudget", {
   command: "set <scope> [target]",
-  summary: "create or replace a budget",
+  summary: "create or change a budget",
   examples: [
     "corvo budget set queue agents.research --daily 10 --per-job 1.25",
     "corvo budget set tag tenant:acme --daily 5 --on-exceed hold",
     "corvo budget set global --daily 25 --on-exceed alert_only",
   ],
   notes: [
-    "The scope is queue, tag or global. The target is a queue name, or a tag written as key:value. A global budget has no target. You must pass --daily, --per-job or both.",
+    "The scope is queue, tag or global. The target is a queue name, or a tag written as key:value. A global budget has no target. A new budget needs --daily, --per-job or both.",
+    "Settings that you do not pass stay as they are. To remove one of the two limits, pass --daily none or --per-job none.",
     "Jobs held by a daily budget resume on the next day (UTC), when you raise the limit, or when you approve them.",
     "On a sharded server, a budget covers only one namespace. Admins must name that namespace for a tag or global budget, for example with --namespace default.",
   ],
   omit: ["namespace"],
-  overrides: { daily_usd: "daily", per_job_usd: "per-job", on_exceed: "on-exceed <action>" },
+  overrides: {
+    daily_usd: limitFlag("daily"),
+    per_job_usd: limitFlag("per-job"),
+    on_exceed: { flag: "on-exceed <action>", mayBeEmpty: true },
+  },
   async prepare({ session, request }) {
     const target = completeTarget(request);
-    if (request.scope !== "queue") return;
-    rejectWildcard(target);
-    await guardQueueName(session, target, `corvo budget set queue ${target}`);
+    if (request.scope === "queue") {
+      rejectWildcard(target);
+      await guardQueueName(session, target, `corvo budget set queue ${target}`);
+    }
+    // The API replaces all settings at once.
+    const current = await findBudget(session, String(request.scope), target);
+    for (const name of ["daily_usd", "per_job_usd", "on_exceed"] as const)
+      if (request[name] === undefined) request[name] = current?.[name];
   },
   name: (_, { request }) => `${request.scope}/${request.target}`,
   success: (_, { request }) => `Budget set for ${request.scope}:${request.target}`,
@@ -73,10 +106,9 @@ const deleteBudget = rpcCommand("deleteBudget", {
 
 /** Checks and returns the request's target. For a global budget, it sets the target `*` if none was given. */
 function completeTarget(request: { scope?: string; target?: string }): string {
-  if (request.scope === "global") request.target ??= "*";
+  if (request.scope === "global") request.target ||= "*";
   const { scope, target } = request;
-  if (target === undefined)
-    throw usageFailure(`a ${scope} budget needs a target`, "corvo budget set queue emails.send --daily 10");
+  if (!target) throw usageFailure(`a ${scope} budget needs a target`, "corvo budget set queue emails.send --daily 10");
   if (scope === "tag" && !/^[^:]+:/.test(target))
     throw usageFailure(`the target of a tag budget must be key:value, not "${target}"`, "for example tenant:acme");
   return target;
@@ -85,5 +117,9 @@ function completeTarget(request: { scope?: string; target?: string }): string {
 export const budgetGroup: CommandGroup = {
   name: "budget",
   summary: "limit spending per queue, per tag or for the whole server",
-  subcommands: [listBudgets, setBudget, deleteBudget],
+  // Corvo 0.3 requires a target even for a global budget, so scripts may pass an empty one.
+  subcommands: [
+    listBudgets,
+    ...[setBudget, deleteBudget].map((spec) => Object.assign(spec, { argsMayBeEmpty: ["target"] })),
+  ],
 };

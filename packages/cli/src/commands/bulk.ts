@@ -6,7 +6,7 @@ import type { ApiRequest, ApiResponse } from "../core/client.js";
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { checkFilter, emptyCondition, filterFlags, readFilter } from "../input/filters.js";
+import { checkFilter, filterFlags, readFilter } from "../input/filters.js";
 import { jobIdsOnStdin } from "../input/jobs.js";
 import { readJsonObject } from "../input/json-input.js";
 import { integerFlag, parseChoice, priorities } from "../input/values.js";
@@ -35,7 +35,11 @@ export const bulk: CommandSpec = {
     ...filterFlags.map((flag) =>
       flag.flags.startsWith("--priority") ? { ...flag, flags: "--with-priority <name>" } : flag,
     ),
-    { flags: "--filter <json>", description: "select jobs with a search filter, given as JSON or @file" },
+    {
+      flags: "--filter <json>",
+      mayBeEmpty: true,
+      description: "select jobs with a search filter, given as JSON or @file",
+    },
     { flags: "--to <queue>", description: "queue to move the jobs to (required for move)" },
     { flags: "--priority <name>", description: "new priority for the jobs (required for change_priority)" },
     { flags: "--expect <n>", description: "change nothing unless the filter matches exactly this many jobs" },
@@ -46,6 +50,7 @@ export const bulk: CommandSpec = {
     },
     {
       flags: "--note <text>",
+      mayBeEmpty: true,
       description: "reason for the change, recorded in the audit log and in each job's events",
     },
     { flags: "--async", description: "run as a background operation on the server, and show its progress" },
@@ -106,12 +111,13 @@ const jobs = (n: number): string => `${n.toLocaleString("en-US")} ${n === 1 ? "j
 
 /** Returns the filter from `--filter`, or from `--where` and the search flags. Returns undefined if there is none. */
 async function selectedFilter(session: Session, flags: Flags): Promise<RawJson | undefined> {
-  if (flags.withPriority === "") throw emptyCondition("--with-priority");
   const conditions = await readFilter(session, { ...flags, priority: flags.withPriority });
   const some = Object.values(conditions).some((value) => value !== undefined);
   const given = flagValue(flags, "filter");
   if (given === undefined) return some ? new RawJson(encodeObject(conditions)) : undefined;
   if (some) throw usageFailure("--filter cannot be combined with --where or other filter flags");
+  // As in Corvo 0.3, an empty --filter selects only the jobs on standard input.
+  if (given === "") return undefined;
   const filter = await readJsonObject(session.io, "--filter", given, '{"queue": "emails.send"}');
   if (/^\{\s*\}$/.test(filter.text))
     throw usageFailure("an empty filter would match all jobs", 'add a condition: --filter \'{"queue": "…"}\'');

@@ -3,7 +3,7 @@
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { jobFlags, payloadExample, putSchedule, readJob, scheduleFlags } from "../input/job-options.js";
+import { jobFlags, putSchedule, readJob, scheduleFlags } from "../input/job-options.js";
 import { rememberJob } from "../input/jobs.js";
 import { timeFlag } from "../input/values.js";
 import { objectFields, unescapeHtmlCharacters } from "../text/json.js";
@@ -31,6 +31,7 @@ export const enqueue: CommandSpec = {
     ...jobFlags,
     {
       flags: "--scheduled-at <time>",
+      mayBeEmpty: true,
       description: "do not run the job before this time, for example 2026-05-01T09:30:00Z (default: now)",
     },
     {
@@ -61,11 +62,9 @@ export const enqueue: CommandSpec = {
     "With --wait, the exit code is 0 if the job completes, 9 if it ends up dead, cancelled or deleted, and 6 on timeout.",
   ],
   async run(session, [queue, payload], flags) {
-    if (queue === "")
-      throw usageFailure("the queue name must not be empty", `corvo enqueue emails.send '${payloadExample}'`);
     const [when, delay] = [flagValue(flags, "schedule"), flagValue(flags, "delay")];
     if (when !== undefined && !isTime(when)) return await enqueueOnSchedule(session, queue, payload, flags, when);
-    const at = flagValue(flags, "scheduledAt") ?? when;
+    const at = flagValue(flags, "scheduledAt") || when;
     if (at && delay !== undefined) throw usageFailure("--scheduled-at and --delay cannot be used together");
     const response = await session.client.call("enqueue", {
       ...(await readJob(session, queue, payload, flags)),

@@ -96,7 +96,11 @@ const set: CommandSpec = {
       description:
         "most units that an idle key can save up and use at once, or 0 for the default, which is what --rate allows in 100ms",
     },
-    { flags: "--key <key>", description: "change only this key, for example for a customer on a larger plan" },
+    {
+      flags: "--key <key>",
+      mayBeEmpty: true,
+      description: "change only this key, for example for a customer on a larger plan",
+    },
     {
       flags: "--reset",
       description: "with --key, remove the key's own values, so that the limit's values apply again",
@@ -237,6 +241,7 @@ const keys = rpcCommand("listLimitKeys", {
 });
 
 const keyFlag = (verb: string) => ({
+  mayBeEmpty: true,
   optional: true,
   description: `key to ${verb}; leave it out for a limit that jobs use without a key`,
 });

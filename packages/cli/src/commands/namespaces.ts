@@ -61,7 +61,7 @@ const limitNamespace: CommandSpec = {
     { flags: "--clear", description: "remove the namespace's limits, so that the server's defaults apply" },
   ],
   notes: [
-    "Without flags, this command shows the current limits. Limits that you do not set come from the server's configuration, where rate limiting is off by default. If you set only a rate or only a burst, the other value comes from the server's flags.",
+    "Without flags, this command shows the current limits. Limits that you do not pass stay as they are. Limits that were never set come from the server's configuration, where rate limiting is off by default. If you set only a rate or only a burst, the other value comes from the server's flags.",
   ],
   async run(session, [name], flags) {
     const limits = await limitFlags.read(session, flags);
@@ -70,7 +70,10 @@ const limitNamespace: CommandSpec = {
       const text = current.body.using_defaults ? "The server's limits apply" : limitsText(current.body);
       return printOne(session, current, name, () => session.line(text));
     }
-    const response = await session.client.call("setNamespaceRateLimit", { name, ...limits });
+    // The API replaces all limits at once.
+    const current = flags.clear ? undefined : await session.client.call("getNamespaceRateLimit", { name });
+    const { using_defaults: _, ...kept } = { ...current?.body };
+    const response = await session.client.call("setNamespaceRateLimit", { name, ...kept, ...limits });
     session.printChange(response, name, `Limits of ${name} updated`);
   },
 };

@@ -12,7 +12,7 @@ export const purge = rpcCommand("purgeJobs", {
     "The jobs disappear at once, and their disk space is freed in the background. Files that hold only deleted jobs go first. Files that also hold other jobs can take as long as the server's --erase-within, which is one hour by default.",
     "Without --older-than, only jobs whose retention has expired are deleted. With it, the age applies whatever a queue's own retention is. You are then asked to confirm, and scripts must pass --yes.",
   ],
-  overrides: { older_than: { kind: "duration", optional: true } },
+  overrides: { older_than: { kind: "duration" } },
   confirm({ session, flags }) {
     const which = deletesAll(flags) ? "all finished jobs" : `the jobs that finished more than ${flags.olderThan} ago`;
     return flags.olderThan === undefined || session.confirm(`Delete ${which}, including dead ones, in all namespaces?`);

@@ -12,7 +12,7 @@ import { exitCodes, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { jobIds, jobsNote, rememberJob, singleJobId } from "../input/jobs.js";
 import { guardQueueName, rejectWildcard } from "../input/queues.js";
-import { type Field, type FlagOptions, parseField, RequestFlags } from "../input/request-flags.js";
+import { type Field, type FlagOptions, mayBeEmpty, parseField, RequestFlags } from "../input/request-flags.js";
 import { type Listing, printList, printOne, valueAt } from "../output/listing.js";
 import { limitFlag, type PagedListing, printPages, stringField } from "../output/pages.js";
 import type { Column } from "../output/table.js";
@@ -92,6 +92,7 @@ export function rpcCommand<M extends MethodName>(name: M, command: RpcCommand<M>
   const { summary, notes = [], examples, aliases, usage } = command;
   return {
     ...{ name: word, args: syntax.join(" ").replace(/=\w+/g, "") || undefined, summary, examples, aliases, usage },
+    argsMayBeEmpty: args.filter(({ field }) => mayBeEmpty(field)).map(({ shown }) => shown),
     notes: hasJob && args[0].isVariadic ? [...notes, jobsNote] : notes,
     mutates: !method.isRead && method.hasDryRun,
     mutatesWithoutDryRun: !method.isRead && !method.hasDryRun,

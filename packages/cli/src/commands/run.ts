@@ -11,6 +11,7 @@ import type { RunPlan } from "../run/plan.js";
 export const run: CommandSpec = {
   name: "run",
   args: "<program...>",
+  argsMayBeEmpty: ["program"],
   usage: "[options] -q <queue> -- <program> [argument...]",
   summary: "run any program as a worker, once for each job",
   mutatesWithoutDryRun: true,

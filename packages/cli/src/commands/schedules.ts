@@ -40,7 +40,7 @@ const create: CommandSpec = {
   aliases: ["put", "edit"],
   args: "<name> <when> <queue> [payload]",
   usage: "[options] <name> <when> <queue> [payload | @file | -]",
-  summary: "create or change a schedule",
+  summary: "create or replace a schedule",
   mutates: true,
   examples: [
     `corvo schedule create nightly '30 2 * * *' reports.build '{"kind": "daily"}' --timezone Europe/Madrid`,
@@ -53,7 +53,7 @@ const create: CommandSpec = {
       flags: "--paused",
       description: "pause the schedule; if you omit this flag, an already paused schedule stays paused",
     },
-    { flags: "--description <text>", description: "note that describes what the schedule is for" },
+    { flags: "--description <text>", mayBeEmpty: true, description: "note that describes what the schedule is for" },
     ...jobFlags,
     requestIdFlag,
   ],

@@ -15,9 +15,10 @@ const searchFlags: readonly FlagSpec[] = [
   limitFlag(50),
   {
     flags: "--sort <field>",
+    mayBeEmpty: true,
     description: "field to sort by: created_at, priority, started_at, completed_at or attempt (default: created_at)",
   },
-  { flags: "--order <order>", description: "sort order: asc or desc (default: desc)" },
+  { flags: "--order <order>", mayBeEmpty: true, description: "sort order: asc or desc (default: desc)" },
 ];
 
 /** Says how to request the pages of a search. `onTerminal` is the number of jobs that a terminal gets by default. */

@@ -11,10 +11,12 @@ export const usage = rpcCommand("getUsageSummary", {
   overrides: {
     period: {
       flag: "period <duration>",
+      mayBeEmpty: true,
       description: "how far back to look, for example 90m, 24h or 7d (default: 24h)",
     },
     group_by: {
       flag: "group-by <what>",
+      mayBeEmpty: true,
       description: "break the totals down by queue, model, provider, namespace, hour or day",
     },
   },

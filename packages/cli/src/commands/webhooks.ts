@@ -35,38 +35,54 @@ const listWebhooks = rpcCommand("listWebhooks", {
 
 const setWebhook = rpcCommand("setWebhook", {
   command: "set <url>",
-  summary: "create or replace a webhook",
+  summary: "create or change a webhook",
   examples: [
     "corvo webhook set https://hooks.example.com/corvo --event completed --event dead --generate-secret",
     "corvo webhook set https://hooks.example.com/corvo --queue emails.send",
     "corvo webhook set https://hooks.example.com/corvo --id wh_18a3f7c2e41b9a000000000c41 --event dead --queue emails.send --disabled",
   ],
   notes: [
-    "With the --id of an existing webhook, this command replaces all of its settings except the secret. To change one setting, repeat the others: without --event and --queue, the webhook receives all events from all queues, and without --disabled, it is enabled. Run corvo webhook list -o json to see the current settings.",
+    "With the --id of an existing webhook, this command changes the URL and the settings that you pass, and keeps all others. To receive everything again, pass --event '*' and --all-queues.",
     "If the webhook has a secret, deliveries are signed with HMAC-SHA-256. The X-Corvo-Signature header signs the body. The webhook-signature header signs the event ID, the timestamp and the body.",
     "URLs that point to the server's own machine or to a private network are rejected, unless the server runs with --webhook-allow-private.",
   ],
   omit: ["enabled"],
   overrides: {
-    id: { description: "ID of the webhook to create or replace (default: create a webhook with a generated ID)" },
+    id: { description: "ID of the webhook to create or change (default: create a webhook with a generated ID)" },
     events: {
       flag: "event <type>",
       description: "send only events of this type (can be repeated; default: all types)",
     },
     queues: "queue",
+    secret: { description: "secret that Corvo uses to sign deliveries", mayBeEmpty: false },
     generate_secret: { description: "generate a signing secret, which is shown only once" },
     retry_limit: {
       min: 1,
       description: "maximum delivery attempts per event, from 1 to 100 (default: 20, which takes about 8 minutes)",
     },
   },
-  extraFlags: [{ flags: "--disabled", description: "disable the webhook, so that it receives no new events" }],
-  prepare({ session, request, flags }) {
+  extraFlags: [
+    { flags: "--disabled", description: "disable the webhook, so that it receives no new events" },
+    { flags: "--enabled", description: "enable a disabled webhook again" },
+    { flags: "--all-queues", description: "send the events of all queues again" },
+    { flags: "--remove-secret", description: "remove the secret, so that deliveries are no longer signed" },
+  ],
+  async prepare({ session, request, flags }) {
     rejectTogether(flags, "secret", "generate-secret");
+    rejectTogether(flags, "secret", "remove-secret");
+    rejectTogether(flags, "generate-secret", "remove-secret");
+    rejectTogether(flags, "enabled", "disabled");
+    rejectTogether(flags, "queue", "all-queues");
     noteUnknownEventType(session, flagValues(flags, "event"));
-    request.enabled = !flags.disabled;
+    if (flags.removeSecret) request.secret = "";
+    // The API keeps the secret and whether the webhook is enabled, but replaces the other settings.
+    const webhooks = request.id === undefined ? [] : (await session.client.call("listWebhooks")).body;
+    const current = webhooks.find(({ id }) => id === request.id);
+    if (current === undefined || flags.enabled || flags.disabled) request.enabled = !flags.disabled;
+    request.events ??= current?.events;
+    if (!flags.allQueues) request.queues ??= current?.queues;
     // The server's default of three attempts would not outlast a restart of the receiver.
-    request.retry_limit ??= 20;
+    request.retry_limit ??= current?.retry_limit ?? 20;
   },
   name: ({ id }) => id,
   success: ({ id }) => `Webhook ${id} set`,

@@ -11,6 +11,8 @@ export interface FlagSpec {
   description: string;
   /** True if the flag can be repeated, so that its value is a list. */
   repeated?: boolean;
+  /** True if an empty value has a meaning, or is harmless and accepted by Corvo 0.3. Otherwise it is a usage error. */
+  mayBeEmpty?: boolean;
 }
 
 /** The values of a command's own flags, by their names in camel case. */
@@ -29,6 +31,8 @@ interface Named {
 export interface CommandSpec extends Named {
   /** The positional arguments, for example `<queue> [payload]`. */
   args?: string;
+  /** The names of the arguments for which an empty value has a meaning. For all others, it is a usage error. */
+  argsMayBeEmpty?: readonly string[];
   /** The arguments as the usage line shows them, if `args` would be misleading there. */
   usage?: string;
   /** Examples for the help, which a test runs. If there are fewer than three, variants of the first are added. */

@@ -8,7 +8,7 @@ import { usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { objectFields, type RawJson } from "../text/json.js";
 import { type Field, type FieldOverride, RequestFlags } from "./request-flags.js";
-import { camelCase, jobStates, nonEmpty, parseChoice, parseTag, priorities, timeOrAgeFlag } from "./values.js";
+import { jobStates, parseChoice, parseTag, priorities, timeOrAgeFlag } from "./values.js";
 
 const fields: readonly Field[] = methods.previewBulk.fields.find((field) => field.name === "filter")!.fields;
 const fieldNames = fields.map(({ name }) => name);
@@ -24,13 +24,6 @@ const timeOverrides = fields
       parse: (given, session, label) => timeOrAgeFlag(label, given, session.io.nowMs()),
     },
   ]);
-
-/** Rejects an empty value, which the server would treat as no condition. */
-const required = (flag: string): FieldOverride => ({
-  flag,
-  optional: true,
-  parse: (given, _, label) => nonEmpty(label, given),
-});
 
 const conditionFlags = new RequestFlags(fields, {
   omit: ["tags"],
@@ -55,9 +48,9 @@ const conditionFlags = new RequestFlags(fields, {
         "matches only jobs that run an AI agent loop, which were enqueued with an agent limit such as --agent-max-iterations",
     },
     payload_contains: { description: "matches jobs whose payload contains this text, ignoring case" },
-    group: required("group <name>"),
-    sequence: required("sequence <key>"),
-    limit_name: required("limit-name <name>"),
+    group: "group <name>",
+    sequence: "sequence <key>",
+    limit_name: "limit-name <name>",
     error_group: {
       flag: "error-group <id>",
       description: "matches jobs whose last error is in this group (see corvo errors)",
@@ -74,21 +67,8 @@ export const filterFlags: readonly FlagSpec[] = [
   ...conditionFlags.specs,
 ];
 
-/** Returns the name of the first filter flag that was given an empty value. */
-function emptyFilterFlag(flags: Flags): string | undefined {
-  return conditionFlags.specs
-    .map((spec) => spec.flags.split(" ")[0])
-    .find((label) => flags[camelCase(label.slice(2))] === "" && label !== "--limit-key"); // The empty key is a real key.
-}
-
-/** The error for a condition without a value, which usually comes from a shell variable that is not set. */
-export const emptyCondition = (label: string) =>
-  usageFailure(`${label} is empty, which would match every job`, "give it a value, or leave it out");
-
 /** Builds the API's filter from the flags. Rejects values that the server would ignore. */
 export async function readFilter(session: Session, flags: Flags): Promise<Record<string, unknown>> {
-  const empty = emptyFilterFlag(flags);
-  if (empty) throw emptyCondition(empty);
   const conditions = await conditionFlags.read(session, flags);
   const tags = flagValues(flags, "tag").map(parseTag);
   if (tags.length > 0) conditions.tags = Object.fromEntries(tags);
@@ -110,8 +90,7 @@ function parseWhere(where: string, nowMs: number): Record<string, unknown> {
 
 /**
  * Checks a filter that was given as JSON. It rejects an unknown field with a suggestion, which the server would not
- * make. It also rejects unknown states and priorities, which would match nothing, and empty values, which would match
- * everything.
+ * make. It also rejects unknown states and priorities, which would match nothing.
  */
 export function checkFilter(filter: RawJson): void {
   for (const [name, value] of objectFields(filter.text) ?? []) {
@@ -122,8 +101,6 @@ export function checkFilter(filter: RawJson): void {
         suggestion ? `did you mean "${suggestion}"?` : `valid fields: ${fieldNames.join(", ")}`,
       );
     }
-    if (name === "limit_key" && value.trim() === '""') continue;
-    if (/^(""|null|\[\s*\]|\{\s*\})$/.test(value.trim())) throw emptyCondition(`"${name}" in --filter`);
     if (name === "priority") parseChoice("priority", String(JSON.parse(value)), priorities);
     if (name === "state")
       for (const state of [JSON.parse(value)].flat()) parseChoice("state", String(state), jobStates);

@@ -2,7 +2,7 @@
 
 import { durationFlagMs, type FlagSpec, type Flags, flagValue, flagValues } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
-import { camelCase, integerFlag, nonEmpty, parseChoice } from "./values.js";
+import { camelCase, integerFlag, parseChoice } from "./values.js";
 
 const modes = ["append", "replace", "collect", "cancel"];
 const costMax = 1_000_000_000;
@@ -49,7 +49,7 @@ export function readFlow(flags: Flags): object | undefined {
   const sequence = readSequence(flags);
   if (group === undefined && uses.length === 0 && sequence === undefined) return undefined;
   return {
-    group: group === undefined ? undefined : nonEmpty("--group", group),
+    group,
     limits: uses.length > 0 ? uses.map(parseUse) : undefined,
     sequence,
   };
@@ -87,7 +87,7 @@ function readSequence(flags: Flags) {
       "for example --sequence-mode collect --sequence-size 100",
     );
   return {
-    key: nonEmpty("--sequence", key),
+    key,
     mode: chosen,
     max_delay_ms: maxDelay === undefined ? undefined : Math.ceil(durationFlagMs("--sequence-max-delay", maxDelay)),
     size: size === undefined ? undefined : integerFlag("--sequence-size", size, 2, 1000),

@@ -14,7 +14,7 @@ import { readJson, readJsonObject } from "./json-input.js";
 import { RequestFlags } from "./request-flags.js";
 import { integerFlag, parseTag } from "./values.js";
 
-export const payloadExample = `{"to": "ada@example.com"}`;
+const payloadExample = `{"to": "ada@example.com"}`;
 
 const optionFlags = new RequestFlags(methods.enqueue.fields, {
   omit: [
@@ -26,7 +26,9 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
   inline: { agent: "agent-" },
   overrides: {
     // Scripts written for Corvo 0.3 pass other priorities, which the server accepts with a warning.
-    priority: { flag: "priority <name>", words: undefined },
+    priority: { flag: "priority <name>", words: undefined, mayBeEmpty: true },
+    unique_key: { mayBeEmpty: true },
+    "agent.iteration_timeout": { mayBeEmpty: true },
     // In Corvo 0.3, the default of this flag was -1, which means that it is not set.
     max_retries: {
       description:
@@ -43,7 +45,11 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
       description:
         "how the delay between retries grows: exponential, linear, fixed, none, full_jitter or equal_jitter (default: exponential)",
     },
-    parent_id: { flag: "parent-id <job>", parse: (given, session) => (given === "@last" ? lastJob(session) : given) },
+    parent_id: {
+      flag: "parent-id <job>",
+      mayBeEmpty: true,
+      parse: (given, session) => (given === "@last" ? lastJob(session) : given),
+    },
     "agent.max_iterations": {
       description:
         "run the job as an AI agent loop, and hold it for approval after this many iterations (default: no limit)",
@@ -64,7 +70,7 @@ export const jobFlags: readonly FlagSpec[] = [
   ...optionFlags.specs,
   ...flowFlags,
   { flags: "--tag <key=value>", description: "tag to attach to the job (can be repeated)", repeated: true },
-  { flags: "--tags <json>", description: "tags to attach to the job, as a JSON object" },
+  { flags: "--tags <json>", mayBeEmpty: true, description: "tags to attach to the job, as a JSON object" },
   {
     flags: "--depends-on <job>",
     description: "ID of a job that must complete before this job runs (can be repeated)",

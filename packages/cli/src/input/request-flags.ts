@@ -33,6 +33,8 @@ export interface FieldOverride extends Partial<Field> {
   /** The flag's name without dashes, optionally followed by a placeholder, for example `depends-on <job>`. */
   flag?: string;
   description?: string;
+  /** Replaces the default, which the function `mayBeEmpty` gives. */
+  mayBeEmpty?: boolean;
   /** Replaces the parser for the field's kind. */
   parse?(given: string, session: Session, label: string): unknown;
 }
@@ -72,6 +74,7 @@ export class RequestFlags {
       flags: `--${field.flag}${field.flag.includes(" ") ? "" : placeholder(field)}`,
       description: field.description ?? this.describe(field),
       repeated: field.repeated,
+      mayBeEmpty: mayBeEmpty(field),
     }));
   }
 
@@ -107,6 +110,12 @@ export class RequestFlags {
     const text = sentences.filter((sentence) => !isDefault(sentence)).join(" ");
     return `${text[0].toLowerCase()}${text.slice(1, -1)}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`;
   }
+}
+
+/** A text may be empty if the server distinguishes that from a missing value, or if it is only a remark for people. */
+export function mayBeEmpty(field: Field & FieldOverride): boolean {
+  const isRemark = /^(note|error|backtrace|(hold_)?reason)$/.test(field.name);
+  return field.mayBeEmpty ?? (field.kind === "text" && (field.optional || isRemark));
 }
 
 const labelOf = ({ flag }: FlagField): string => `--${flag.split(" ")[0]}`;

@@ -67,12 +67,6 @@ export function parseChoice(what: string, given: string, words: readonly string[
   );
 }
 
-/** Returns a flag's value unless it is empty, which usually means that a shell variable was not set. */
-export function nonEmpty(flag: string, given: string): string {
-  if (given === "") throw usageFailure(`${flag} must not be empty`, "pass a value, or leave out the flag");
-  return given;
-}
-
 /** Splits a tag that is written as `key=value`. */
 export function parseTag(given: string): [key: string, value: string] {
   const at = given.indexOf("=");

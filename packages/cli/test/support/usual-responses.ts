@@ -115,6 +115,7 @@ export function addUsualResponses(server: FakeServer): void {
   server.on("GET /api/v1/info", 200, { server_version: "0.4.0", api_version: "0.3.0" });
   addSearchResponses(server);
   server.on("GET /api/v1/schedules", 200, { schedules: [] });
+  server.on("GET /api/v1/budgets", 200, []);
   server.on("POST /api/v1/budgets", 200, {}).on("DELETE /api/v1/budgets/global/*", 200, { status: "deleted" });
 }
 

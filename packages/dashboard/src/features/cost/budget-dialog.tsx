@@ -60,7 +60,9 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
       ? ""
       : corvo(
           ...["budget", "set", scope, scope !== "global" && (budgetTarget || "NAME")],
-          ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
+          ...flag("daily", dailyUsd ?? (budget?.dailyUsd !== undefined && "none")),
+          ...flag("per-job", perJobUsd ?? (budget?.perJobUsd !== undefined && "none")),
+          ...flag("on-exceed", onExceed),
           ...flag("n", own.namespaceFlag),
         ),
   );

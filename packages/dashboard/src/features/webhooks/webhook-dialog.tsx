@@ -40,6 +40,10 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       ...["webhook", "set", url.trim() || "URL", ...flag("id", webhook?.id)],
       ...eventNames.flatMap((event) => flag("event", event)),
       ...queueNames.flatMap((queue) => flag("queue", queue)),
+      // The command keeps the settings that it does not name.
+      ...flag("event", webhook !== undefined && eventNames.length === 0 && "*"),
+      ...flag("all-queues", Boolean(webhook?.queues.length) && queueNames.length === 0),
+      ...flag("enabled", webhook?.enabled === false && enabled),
       ...flag("retry-limit", webhook?.retryLimit),
       ...[...flag("generate-secret", webhook === undefined), ...flag("disabled", !enabled)],
     ),
