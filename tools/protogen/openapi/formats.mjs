@@ -31,7 +31,10 @@ const countedField = String.raw`state|queue|priority|error_group|worker_id|group
 const formats = {
   1: (required) => ({ pattern: patterned(duration, required) }),
   2: (required) => ({ pattern: patterned(period, required) }),
-  3: () => ({ type: undefined, anyOf: [{ type: "string", format: "date-time" }, { const: "" }] }),
+  3: (required) =>
+    required
+      ? { format: "date-time" }
+      : { type: undefined, anyOf: [{ type: "string", format: "date-time" }, { const: "" }] },
   4: (required) => ({ pattern: patterned(url, required) }),
   5: (required) => ({ pattern: patterned("job_[0-9a-f]{26}", required) }),
   6: () => ({ format: "cron" }),
