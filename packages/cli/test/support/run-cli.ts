@@ -4,7 +4,7 @@ import { run } from "../../src/program.js";
 import { isProgram, startProgram } from "../../src/system/child-process.js";
 
 export interface Surroundings {
-  env?: Record<string, string>;
+  env?: Record<string, string | undefined>;
   stdin?: string;
   files?: Record<string, string>;
   /** Default: a pipe. */
