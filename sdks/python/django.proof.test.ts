@@ -1,4 +1,4 @@
-// Runs the tests of corvo.django with Django 6, which needs a newer Python. python.test.ts runs them with Django 5.2.
+// Runs the tests of corvo.django with Django 6, which needs a newer Python. python.system.test.ts runs them with Django 5.2.
 import { readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, test } from "vitest";

@@ -127,7 +127,7 @@ describe.each(layouts)("a budget, $name", (layout) => {
     expect((await set("narrow", { scope: "queue", target: "work", daily_usd: 1 })).status).toBe(403);
   });
 
-  // Budgets across namespaces need one shard. shards.test.ts has the errors of a server with several.
+  // Budgets across namespaces need one shard. shards.system.test.ts has the errors of a server with several.
   const withOneShard = it.skipIf(layout.hasShards);
 
   withOneShard("is set and removed by admins of default for whom they name", async () => {

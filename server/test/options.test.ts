@@ -323,7 +323,7 @@ describe("where a value comes from", () => {
       "max-memory": "1GiB",
       "cors-origins": "https://a.example",
       "trusted-proxies": "10.0.0.0/8",
-      // Need files that fit together: tls.test.ts.
+      // Need files that fit together: tls.system.test.ts.
       "tls-cert": "",
       "tls-key": "",
       "tls-client-ca": "",

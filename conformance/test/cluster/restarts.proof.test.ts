@@ -1,5 +1,5 @@
 // Scenarios that each need a new cluster and many starts. `npm test` makes the same kinds of check more cheaply, in
-// faults.test.ts, cluster.test.ts and the simulator.
+// faults.system.test.ts, cluster.system.test.ts and the simulator.
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";

@@ -4,7 +4,7 @@ import { storageFailpoints } from "@corvo/storage";
 import { expect, test } from "vitest";
 import { elsewhere } from "./elsewhere.js";
 
-/** Tests that kill at specific places. `failpoints.test.ts` covers all others. */
+/** Tests that kill at specific places. `failpoints.system.test.ts` covers all others. */
 const aimed = ["archive", "bulk", "restore", "view"]
   .map((name) => readFileSync(new URL(`${name}.test.ts`, import.meta.url), "utf8"))
   .join("\n");

@@ -1,4 +1,4 @@
-// How the engine stores a job's output. Following it over the network is tested in `server/test/output.test.ts`.
+// How the engine stores a job's output. Following it over the network is tested in `server/test/output.system.test.ts`.
 import {
   create,
   type DescMessage,

@@ -3,7 +3,7 @@ import { DATA, END_HEADERS, envelope, frame, HEADERS, headerBlock, PING, post, R
 import { frameBytes, serve } from "./harness.js";
 
 /**
- * Program of `native-session.test.ts`, to be run with --expose-gc. Clients begin the trailers of a request and do not finish them, so
+ * Program of `native-session.system.test.ts`, to be run with --expose-gc. Clients begin the trailers of a request and do not finish them, so
  * that the server ends their sessions. Garbage is collected directly after each end, before Node frees the streams.
  */
 const { gc } = globalThis as unknown as { gc(): void };

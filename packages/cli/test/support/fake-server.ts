@@ -1,5 +1,5 @@
 // A REST server with canned responses, for tests that need responses which a real server does not give on demand, such
-// as broken connections, missing leaders and exact timestamps. examples.test.ts and conformance/cli use a real server.
+// as broken connections, missing leaders and exact timestamps. examples.system.test.ts and conformance/cli use a real server.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, beforeEach } from "vitest";

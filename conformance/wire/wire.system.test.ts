@@ -9,7 +9,7 @@ const steps = 60;
 const fixedSeeds = [
   1, 2,
   // It found that a forged job ID displaced the real one in a bulk action. The generator has changed since, so the
-  // regression test is in server/test/bulk.test.ts.
+  // regression test is in server/test/bulk.system.test.ts.
   772_011,
 ];
 // Without the last flag, a frame that finds no job would pause on a clock that stands still.

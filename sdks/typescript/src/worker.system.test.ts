@@ -129,7 +129,7 @@ test("a handler that throws fails the attempt with its words; the next one finds
     "{ status: 503 }",
     "Do not know how to serialize a BigInt",
   ]);
-  expect(job.errors[0].backtrace).toContain("worker.test.ts");
+  expect(job.errors[0].backtrace).toContain("worker.system.test.ts");
   expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
 });
 

@@ -23,7 +23,7 @@ test("after kill -9 at each failpoint in turn, every acknowledged job is there e
   const [dir, history, random] = [temporaryDirectory(), new History(), generator(seed)];
   // The failpoints of the start come last, when there are data to recover.
   for (const failpoint of [...named.filter((name) => !isAtStart(name)), ...named.filter(isAtStart)]) {
-    // The search index passes none of these failpoints, and kill.test.ts kills it at random moments.
+    // The search index passes none of these failpoints, and kill.smoke.test.ts kills it at random moments.
     const how = { failpoint, hit: isPassedOften(failpoint) ? 10 : 1, flags: proving ? {} : withoutSearch };
     const crashed = crash(dir, history, random, how);
     await expect(crashed, `${failpoint}, seed ${seed}`).resolves.toBeUndefined();
