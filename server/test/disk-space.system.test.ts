@@ -20,9 +20,9 @@ function smallDisk(sizeMiB: number): string {
 
 const enqueue = (server: TestServer) => server.rest.post("enqueue", { queue: "q", payload });
 
-async function completeOne({ rest }: TestServer): Promise<void> {
+async function completeOne({ rest }: TestServer, result?: string): Promise<void> {
   const { job_id, fence } = await rest.take("q", 3600);
-  expect((await rest.post(`ack/${job_id}`, { fence })).status).toBe(200);
+  expect((await rest.post(`ack/${job_id}`, { fence, result })).status).toBe(200);
 }
 
 /** Lets the server's clock run, a second at a time, until the condition holds. */
@@ -58,6 +58,26 @@ test.runIf(possible)(
     await completeOne(server);
   },
 );
+
+test.runIf(possible)("a size limit frees a disk that has no room for the newest archive segment", async () => {
+  const dir = smallDisk(16);
+  const flags = { ...withoutSearch, "archive-reserve": "128KiB" };
+  let server = await serve(flags, dir);
+  const ids: string[] = [];
+  for (let answer = await enqueue(server); answer.status === 201; answer = await enqueue(server))
+    ids.push(answer.json.job_id);
+  fillDisk(dir);
+  // These results are larger than the archive's reserve, so some of them wait in memory.
+  const result = "y".repeat(Math.ceil(300_000 / ids.length));
+  for (const _ of ids) await completeOne(server, result);
+  expect((await server.rest.post("queues/q/retention", { max_bytes: 2_000_000 })).status).toBe(200);
+  await acceptsJobs(server);
+  await server.stop();
+
+  server = await serve(flags, dir);
+  expect((await server.rest.get(`jobs/${ids[0]}`)).status).toBe(404);
+  expect(await server.rest.job(ids.at(-1)!)).toMatchObject({ state: "completed", payload, result });
+});
 
 test.runIf(possible)("a purge frees a full disk although the segment has a job that stays", async () => {
   const dir = smallDisk(24);

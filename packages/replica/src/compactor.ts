@@ -126,7 +126,13 @@ export class Compactor {
     if (deletedSinceMs === 0) return false;
     if (nowMs() >= deletedSinceMs + eraseWithinMs / 2) return true;
     // The request also seals the open segment, whose garbage cannot wait on a full disk.
-    return diskPressure() && this.garbageBytes(archiveEnd.segment) > archiveEnd.offset / 2;
+    return diskPressure() && this.isWorthCompacting(archiveEnd.segment);
+  }
+
+  private isWorthCompacting(segment: number): boolean {
+    const liveBytes = this.parts.replica.engine.liveBytesOfSegment(segment) ?? 0;
+    // On a full disk, a smaller gain is worth the copy.
+    return this.garbageBytes(segment) >= Math.max(1, this.parts.diskPressure() ? liveBytes / 8 : liveBytes);
   }
 
   private async pass(options: CompactorOptions): Promise<void> {
@@ -183,8 +189,7 @@ export class Compactor {
     this.sparse = new Map();
     for (const number of archive.segments()) {
       const liveBytes = replica.engine.liveBytesOfSegment(number) ?? 0;
-      // On a full disk, a smaller gain is worth the copy.
-      if (liveBytes === 0 || this.garbageBytes(number) < (diskPressure() ? liveBytes / 8 : liveBytes)) continue;
+      if (liveBytes === 0 || !this.isWorthCompacting(number)) continue;
       // A segment that keeps losing records will probably be empty soon, and then needs no copy.
       const known = before.get(number);
       const dueMs = nowMs + (diskPressure() ? 0 : quietMs);
@@ -195,6 +200,9 @@ export class Compactor {
     if (due.length === 0) return;
     for (const [, segment] of due) segment.dueMs = nowMs + quietMs;
     const replayedFrom = await this.firstReplayedSegment();
+    // On a full disk, these segments cannot wait for a snapshot, because their garbage can be what keeps it from fitting.
+    for (const [number] of due)
+      if (number >= replayedFrom && diskPressure()) await this.attempt(() => this.compact(number, "compactInPlace"));
     for (const [number, segment] of due) {
       if (number >= replayedFrom) break;
       const compact = () => this.compact(number);
@@ -207,7 +215,7 @@ export class Compactor {
     }
   }
 
-  /** Returns the first segment that a start from one of the snapshots would append to. It must not be compacted. */
+  /** Returns the first segment that a start from one of the snapshots would append to. Its file must not be replaced. */
   private async firstReplayedSegment(): Promise<number> {
     const { snapshots, snapshotter } = this.parts;
     await snapshotter.settled(); // It would delete the file that is read here.
@@ -218,13 +226,13 @@ export class Compactor {
   }
 
   /** Resolves to false if the segment has to wait. */
-  private async compact(segment: number): Promise<boolean> {
+  private async compact(segment: number, method: "compact" | "compactInPlace" = "compact"): Promise<boolean> {
     const { archive, replica } = this.parts;
     if (this.garbageBytes(segment) <= 0) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
     if (isPinned) return false;
     let remainingBytes = archive.storedBytes(segment);
-    await archive.compact(segment, async (records) => {
+    await archive[method](segment, async (records) => {
       const inUse = await this.findInUse(records);
       // A job with a pending callback can be deleted while its segment is being copied.
       isPinned ||= inUse.includes(false) && replica.engine.pinnedSegments.has(segment);

@@ -1,6 +1,6 @@
 // Implements `ArchiveStore`. It coordinates the other files in this folder.
 
-import { type Disk, type DiskFile, isNoSpace } from "../disk/disk.js";
+import { type Disk, type DiskFile, isNoSpace, type ReadableFile } from "../disk/disk.js";
 import type { FailpointHook } from "../disk/failpoints.js";
 import { DiskFull, type DiskPressure, type SpaceReserve } from "../disk/space.js";
 import type { StorageIdentity } from "../format/identity.js";
@@ -20,7 +20,7 @@ import {
   restOfSegment,
   type VisitRecord,
 } from "./archive-store.js";
-import { writeCompacted } from "./compaction.js";
+import { compactEnd, writeCompacted } from "./compaction.js";
 import { emptyTombstones, readDropped, saveDropped, tombstonePath } from "./dropped.js";
 import { ArchiveFileReader, mismatchOf } from "./file-reader.js";
 import { ArchiveFiles } from "./files.js";
@@ -58,7 +58,7 @@ const backlogBytesMax = 16 * 1024 * 1024;
  * failed step, the archive stops for good. A compaction runs beside the steps, and needs one only to replace the file.
  *
  * A full disk does not count as a failure. When the reserve is used up too, records stay in their buffers, where `find`
- * and `read` see them, until `refill` finds room or their segment is dropped. Nothing can be lost meanwhile: `sync`
+ * and `read` see them, until `refill` finds room or they are erased. Nothing can be lost meanwhile: `sync`
  * rejects with `DiskFull`, so no snapshot completes and the log keeps the entries from which replay writes the records
  * again.
  */
@@ -78,6 +78,8 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   #failure: Error | undefined;
   /** Whether records wait in memory because the disk is full. */
   #isStalled = false;
+  /** No snapshot depends on the records after this place, so replay writes them again after a crash. */
+  #synced: ArchivePlace = { segment: 1, offset: 0 };
   #rewound = false;
   #closed = false;
 
@@ -167,6 +169,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
       if (number < end.segment) segments.finished.set(number, await openFinished(files, segments.cache, number));
     this.#openNumber = Math.max(1, end.segment);
     segments.tail = hasTail ? await reopenTail(files, end) : undefined;
+    this.#synced = { ...end };
     this.#rewound = true;
     if (segments.tail !== undefined) segments.tails.set(end.segment, segments.tail);
     else if (end.offset > 0) {
@@ -284,6 +287,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
       this.#assertWritten();
       this.options.failpoint?.("archive.beforeSync");
       await this.#syncFiles();
+      this.#synced = end;
       if (end.segment > 1 || end.offset > 0) await this.#files.markSynced(end);
     });
   }
@@ -366,7 +370,8 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     await files.abandon(number);
   }
 
-  compact(number: number, keep: KeepRecords): Promise<void> {
+  /** Finishes a segment and runs a compaction of it, unless it has been dropped. Only one runs at a time. */
+  #runCompaction(number: number, run: (segment: Segment) => Promise<void>): Promise<void> {
     return this.#compactions.run(async () => {
       while (this.#isHeld) await this.#holdsReleased();
       this.#assertOpen();
@@ -375,18 +380,30 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
       const segment = this.#segments.finished.get(number);
       if (segment === undefined && (number >= this.#openNumber || this.#segments.dropped.has(number))) return;
       if (segment === undefined) return this.#reportDamage(segmentMissing(number));
+      await run(segment).catch((cause) => {
+        if (!this.#segments.dropped.has(number)) this.#reportDamage(isNoSpace(cause) ? new DiskFull() : cause);
+      });
+    });
+  }
+
+  /** Runs the step in which a compaction takes effect, unless its segment has been dropped in the meantime. */
+  async #commitCompaction(segment: Segment, commit: () => Promise<void>): Promise<void> {
+    // A backup that has started in the meantime can need records that `keep` has given up since.
+    while (this.#isHeld) await this.#holdsReleased();
+    this.#assertOpen();
+    await this.#step(async () => {
+      if (this.#segments.finished.get(segment.number) === segment) await commit();
+    });
+  }
+
+  compact(number: number, keep: KeepRecords): Promise<void> {
+    return this.#runCompaction(number, async (segment) => {
       if (segment.footer === undefined) throw new DiskFull();
       const { disk } = this.#files;
       const temporary = `${this.#files.path(number)}.tmp`;
       try {
         const compacted = await this.#writeCompacted(segment, temporary, keep);
-        // A backup that has started in the meantime can need records that `keep` has given up since.
-        while (this.#isHeld) await this.#holdsReleased();
-        this.#assertOpen();
-        await this.#step(() => this.#replace(segment, compacted, temporary));
-      } catch (cause) {
-        if (this.#segments.dropped.has(number)) return;
-        this.#reportDamage(isNoSpace(cause) ? new DiskFull() : cause);
+        await this.#commitCompaction(segment, () => this.#replace(segment, compacted, temporary));
       } finally {
         if (await disk.exists(temporary)) await disk.remove(temporary);
       }
@@ -414,7 +431,6 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   async #replace(segment: Segment, compacted: Segment, temporary: string): Promise<void> {
     const { number } = segment;
     const files = this.#files;
-    if (this.#segments.finished.get(number) !== segment) return; // It was dropped in the meantime.
     await this.#segments.change(number, async () => {
       await files.withReserve(() => files.disk.rename(temporary, files.path(number)));
       this.#segments.finished.set(number, compacted);
@@ -422,6 +438,43 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
     });
     await files.abandon(number);
     await files.syncDirectory();
+  }
+
+  compactInPlace(number: number, keep: KeepRecords): Promise<void> {
+    return this.#runCompaction(number, async (segment) => {
+      const synced = this.#synced;
+      if (!isBefore(synced, { segment: number, offset: segment.end })) return;
+      const start = synced.segment === number ? synced.offset : 0;
+      const use = async <T>(read: (file: ReadableFile) => Promise<T>): Promise<T> =>
+        (await this.#segments.use(number, (_, file) => read(file))) ?? Promise.reject(segmentMissing(number));
+      const source: ReadableFile = {
+        read: (position, length) => use((file) => file.read(position, length)),
+        size: () => use((file) => file.size()),
+      };
+      const compacted = await compactEnd(segment, source, start, keep);
+      if (compacted.gaps.erasedBytes <= this.erasedBytes(number)) return;
+      await this.#commitCompaction(segment, async () => {
+        // After another sync, the log may no longer have the records that would be cut off.
+        if (this.#synced !== synced) return;
+        await this.#segments.change(number, () => this.#replaceEnd(compacted, start));
+        await this.#catchUp();
+      });
+    });
+  }
+
+  /** Cuts off the old end of a segment's file. The new end then waits for room, like any records on a full disk. */
+  async #replaceEnd(tail: ArchiveTail, start: number): Promise<void> {
+    const files = this.#files;
+    const { number } = tail;
+    const old = this.#segments.tails.get(number);
+    tail.hasHeader = old?.hasHeader ?? true;
+    tail.file = old ? old.file : (files.unsynced(number) ?? (await files.disk.open(files.path(number), "write")));
+    if (tail.file !== undefined) files.addUnsynced(tail.file);
+    this.#segments.tails.set(number, tail);
+    this.#segments.finished.set(number, segmentOf(tail));
+    this.#reader.closeSegment(number);
+    this.#isStalled = true;
+    if (tail.hasHeader) await fileOf(tail).truncate(segmentHeaderBytes + start);
   }
 
   async close(): Promise<void> {
@@ -490,8 +543,8 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   #finishTail(): void {
     const { tail } = this.#segments;
     if (tail === undefined) return;
-    const { number, seed, end, values, index, gaps } = tail;
-    const segment: Segment = { number, seed, end, values, index, gaps };
+    const { number } = tail;
+    const segment = segmentOf(tail);
     this.#segments.finished.set(number, segment);
     this.#segments.tail = undefined;
     this.#openNumber = number + 1;
@@ -510,7 +563,7 @@ export class ArchiveSegments implements ArchiveStore, ArchiveExport, SpaceReserv
   /** Queues a write to a segment. While the disk is full it is left to `#catchUp`, which may also have done it already. */
   #write(tail: ArchiveTail, write: () => Promise<void>): Promise<void> {
     return this.#step(async () => {
-      if (!this.#isStalled && this.#segments.tails.has(tail.number)) await write().catch(this.#stall);
+      if (!this.#isStalled && this.#segments.tails.get(tail.number) === tail) await write().catch(this.#stall);
     });
   }
 
@@ -601,6 +654,10 @@ const alreadyClosed = "the store of finished jobs has already been closed";
 
 function isBefore(a: ArchivePlace, b: ArchivePlace): boolean {
   return a.segment < b.segment || (a.segment === b.segment && a.offset < b.offset);
+}
+
+function segmentOf({ number, seed, end, values, index, gaps }: ArchiveTail): Segment {
+  return { number, seed, end, values, index, gaps };
 }
 
 function fileOf(tail: ArchiveTail): DiskFile {

@@ -81,6 +81,11 @@ export interface ArchiveStore {
    * the archive keeps working.
    */
   compact(segment: number, keep: KeepRecords): Promise<void>;
+  /**
+   * Like `compact`, but it needs no free space, and also works while records wait for room. It rewrites only the records
+   * that were appended since the last `sync`, because replay restores those after a crash.
+   */
+  compactInPlace(segment: number, keep: KeepRecords): Promise<void>;
   /** Returns the ascending numbers of the segments that have not been dropped, including those whose file is lost. */
   segments(): number[];
   /** Returns the size of a segment's records that have not been erased, including `archiveRecordOverheadBytes` for each. */

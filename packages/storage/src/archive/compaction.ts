@@ -1,15 +1,16 @@
 // Copies the records of an archive segment that are still in use into a sparse file, at their old offsets. The bytes of
-// all other records are never written to the copy.
+// all other records are never written to the copy. A full disk has no room for a second file, so there the end of a
+// segment is copied into memory instead.
 
-import type { DiskFile } from "../disk/disk.js";
+import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { encodeSegmentHeader, segmentHeaderBytes } from "../format/segment.js";
 import { ArchiveDamaged, type ArchivedRecord, type ArchiveLocation, type KeepRecords } from "./archive-store.js";
 import { bodyDamaged, chainBroken, type Entry, erasedUntil, hasIntactBody, readEntries } from "./entries.js";
 import { syncStepBytes } from "./files.js";
 import { writeFooter } from "./footer.js";
-import { archiveSegmentIdentity } from "./scan.js";
+import { archiveSegmentIdentity, scanArchiveSegment } from "./scan.js";
 import type { Segment } from "./segment-set.js";
-import { ArchiveTail } from "./tail.js";
+import { ArchiveTail, type WriteBuffers } from "./tail.js";
 
 /**
  * Writes and syncs the compacted copy of a finished segment, and returns its description. Damage stays damage: a value
@@ -21,7 +22,7 @@ export async function writeCompacted(
   { source, target }: { source: DiskFile; target: DiskFile },
   keep: KeepRecords,
 ): Promise<Segment> {
-  const { number, seed, end } = segment;
+  const { number, seed } = segment;
   const copy = new ArchiveTail(number, seed);
   let unsyncedBytes = 0;
   const write = async (buffers: Uint8Array[], offset: number): Promise<void> => {
@@ -32,11 +33,45 @@ export async function writeCompacted(
     await target.sync();
   };
   await target.write([encodeSegmentHeader(archiveSegmentIdentity(location, number))], 0);
-  let chain: number | undefined = seed;
+  await copyKept(segment, source, copy, keep, write);
+  await copy.flush(true, write);
+  const footer = await writeFooter(target, copy, seed);
+  await target.sync();
+  return { number, seed, end: copy.end, values: copy.values, footer };
+}
+
+/**
+ * Compacts a segment from the offset `start` on into memory. The result describes the whole segment, and has the new
+ * records in its buffers.
+ */
+export async function compactEnd(
+  segment: Segment,
+  source: ReadableFile,
+  start: number,
+  keep: KeepRecords,
+): Promise<ArchiveTail> {
+  const { number, seed } = segment;
+  const scan = await scanArchiveSegment(source, seed, { limit: start });
+  if (scan.damage !== undefined) throw new ArchiveDamaged(number, scan.damage.offset, scan.damage.what);
+  const copy = new ArchiveTail(number, seed, scan);
+  await copyKept(segment, source, copy, keep);
+  return copy;
+}
+
+/** Appends the rest of a segment to `copy`, with gaps for the records that are not kept. Without `write`, it stays in memory. */
+async function copyKept(
+  segment: Segment,
+  source: ReadableFile,
+  copy: ArchiveTail,
+  keep: KeepRecords,
+  write?: WriteBuffers,
+): Promise<void> {
+  const { number, seed, end } = segment;
+  let chain: number | undefined = copy.chain;
   let erasedTo = 0;
-  let jobs = 0;
+  let jobs = copy.index.count;
   let damage: ArchiveDamaged | undefined;
-  for (let offset = 0; offset < end; ) {
+  for (let offset = copy.end; offset < end; ) {
     const entries = await readEntries(source, seed, offset, end, true);
     const records: ArchivedRecord[] = [];
     for (const entry of entries) {
@@ -66,15 +101,11 @@ export async function writeCompacted(
         }
       }
     }
-    await copy.flush(false, write);
+    if (write !== undefined) await copy.flush(false, write);
   }
   // Without their entries in the footer, damaged jobs would look as if they had never existed.
-  if (damage !== undefined && jobs < segment.footer!.records) throw damage;
+  if (damage !== undefined && jobs < (segment.footer?.records ?? segment.index!.count)) throw damage;
   if (copy.end < erasedTo) copy.skipTo(erasedTo);
-  await copy.flush(true, write);
-  const footer = await writeFooter(target, copy, seed);
-  await target.sync();
-  return { number, seed, end: copy.end, values: copy.values, footer };
 }
 
 function check(entry: Entry, { number, seed }: Segment, chain: number | undefined): void {

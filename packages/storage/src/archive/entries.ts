@@ -1,7 +1,7 @@
 // Splits a part of an archive segment into its entries: finished jobs, values, gaps and damaged stretches. Everything
 // that reads a segment from front to back builds on this.
 
-import type { DiskFile } from "../disk/disk.js";
+import type { ReadableFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { getRecordHeader, kinds, type RecordHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { isZero, viewOf } from "../format/segment-reader.js";
@@ -52,7 +52,7 @@ const noBody = new Uint8Array(0);
  * footer can end after the limit.
  */
 export async function readEntries(
-  file: DiskFile,
+  file: ReadableFile,
   seed: number,
   from: number,
   limit: number,
@@ -91,7 +91,7 @@ const cutInRecord = "the file ends in the middle of a record";
 
 /** Describes the stretch that starts with the damaged header at the start of `window`. */
 async function unreadableAt(
-  file: DiskFile,
+  file: ReadableFile,
   seed: number,
   window: Uint8Array,
   offset: number,

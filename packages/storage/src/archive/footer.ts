@@ -1,7 +1,7 @@
 // The index at the end of a finished archive segment, which finds a job's record by its sequence and lists the gaps. It
 // contains nothing that the records do not, so a missing or damaged footer is rebuilt from them.
 
-import type { DiskFile } from "../disk/disk.js";
+import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
 import { getU64, kinds, putRecordHeader, putU64, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { viewOf } from "../format/segment-reader.js";
@@ -175,7 +175,7 @@ function putGaps(bytes: Uint8Array, { starts, ends }: Gaps, seed: number): void 
 
 /** Reads the first sequence of every block. Returns undefined if that list is damaged. */
 export async function readFirstSeqs(
-  file: DiskFile,
+  file: ReadableFile,
   footer: ArchiveFooter,
   seed: number,
 ): Promise<Float64Array | undefined> {
@@ -200,7 +200,7 @@ export function blockOf(firstSeqs: Float64Array, seq: number): number {
 
 /** Reads one block. Returns undefined if it is damaged. */
 export async function readBlock(
-  file: DiskFile,
+  file: ReadableFile,
   footer: ArchiveFooter,
   firstSeqs: Float64Array,
   number: number,

@@ -100,7 +100,7 @@ export class ArchiveLookup {
   }
 
   /** Returns the places of the latest records of these jobs, for those that have one. `seqs` are ascending. */
-  private async places(seqs: Iterable<number>): Promise<Map<number, ArchivePlace>> {
+  private async places(seqs: Float64Array): Promise<Map<number, ArchivePlace>> {
     const places = new Map<number, ArchivePlace>();
     const tail = this.segments.tail;
     let missing: number[] = [];
@@ -122,6 +122,7 @@ export class ArchiveLookup {
           if (last?.segment !== segment || firsts === undefined || blockOf(firsts, seq) !== last.block.number)
             last = await this.block(number, seq);
           if (last !== undefined) offset = findInBlock(last.block, seq);
+          else if (this.segments.finished.get(number) !== segment) return this.places(seqs); // Its footer may be gone.
         }
         if (offset >= 0) places.set(seq, { segment: number, offset });
         else remaining.push(seq);

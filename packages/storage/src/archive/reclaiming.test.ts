@@ -1,5 +1,6 @@
 // Tests values, gaps, compaction and dropping under power cuts, damage, a full disk and concurrent readers.
 
+import assert from "node:assert/strict";
 import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -256,6 +257,76 @@ describe("reclaiming space in the archive", () => {
           live.filter(({ isValue }) => !isValue),
         ),
       ]);
+    }
+  });
+});
+
+describe("compacting in place", () => {
+  /** After the last sync, some segments are completed, the next fills the disk, and the others are only in memory. */
+  async function stalled() {
+    const { disk, store, keeper } = await filled({ reserveBytes: 10_000 });
+    const synced = { end: keeper.end, records: [...keeper.written] };
+    disk.capacityBytes = disk.usedBytes + 80_000;
+    keeper.appendJobs(store, 31, 55);
+    await expect(store.sync()).rejects.toThrow(DiskFull);
+    const isKept = ({ seq }: ArchivedRecord): boolean => seq % 6 === 0;
+    keeper.erase((record) => !synced.records.includes(record) && !isKept(record));
+    const compactAll = async (): Promise<void> => {
+      for (const segment of store.segments()) await store.compactInPlace(segment, keepIf(isKept));
+    };
+    return { disk, store, keeper, synced, compactAll };
+  }
+
+  const allRecords = async (store: ArchiveSegments, end: ArchivePlace): Promise<string[]> =>
+    summarize(await collect(store.recordsBetween(start, end, { values: true })));
+
+  it("makes room on a disk without a free byte, and leaves the synced records alone", async () => {
+    const { disk, store, keeper, compactAll } = await stalled();
+    await compactAll();
+    await store.sync();
+    await keeper.check(store);
+    expectNoTrace(disk, keeper.erased);
+    disk.crash({ keep: "none" });
+    expect(await allRecords(await open(disk, keeper.end), keeper.end)).toEqual(summarize(keeper.written));
+  });
+
+  it("keeps every synced record when the power goes at any write", async () => {
+    for (let cut = 1, isDone = false; !isDone; cut++) {
+      const { disk, synced, compactAll } = await stalled();
+      const failing = disk.changes + cut;
+      disk.fault = ({ change, kind }) => (change === failing && kind !== "read" ? { error: "POWER" } : undefined);
+      await compactAll().then(
+        () => (isDone = true),
+        (cause) => expect(cause).toMatchObject({ code: "POWER" }),
+      );
+      if (isDone) expect(cut).toBeGreaterThan(10);
+      disk.fault = undefined;
+      disk.crash();
+      expect(await allRecords(await open(disk, synced.end), synced.end)).toEqual(summarize(synced.records));
+    }
+  });
+
+  it("changes nothing if the records are synced while it decides", async () => {
+    const { store, keeper } = await filled();
+    const { segment } = keeper.end;
+    keeper.appendJobs(store, 31, 45);
+    await store.compactInPlace(segment + 1, (records) => store.sync().then(() => records.map(() => false)));
+    await keeper.check(store);
+  });
+
+  it("gives concurrent readers every live job", async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const { disk, store, keeper, compactAll } = await stalled();
+      const random = seededRandom(seed);
+      disk.delay = async () => {
+        for (let turns = random() % 30; turns > 0; turns--) await undefined;
+      };
+      let isDone = false;
+      const read = async ({ seq, place }: ArchivedRecord): Promise<void> => {
+        while (!isDone) assert.deepEqual((await store.find(seq))?.place, place);
+      };
+      const jobs = keeper.written.filter(({ seq, isValue }) => seq > 30 && !isValue);
+      await Promise.all([compactAll().finally(() => (isDone = true)), ...jobs.map(read)]);
     }
   });
 });

@@ -1,6 +1,6 @@
 // Names archive segments, and checks one record by record to rebuild its index or find its damage.
 
-import type { DiskFile } from "../disk/disk.js";
+import type { ReadableFile } from "../disk/disk.js";
 import { encodeSegmentHeader, kinds, type SegmentIdentity, seedOf, segmentHeaderBytes } from "../format/segment.js";
 import type { ArchiveLocation } from "./archive-store.js";
 import {
@@ -71,7 +71,7 @@ export function archiveSegmentSeed(owner: Owner, number: number): number {
  * of values are checked only with `checksValues`.
  */
 export async function scanArchiveSegment(
-  file: DiskFile,
+  file: ReadableFile,
   seed: number,
   { limit, checksValues = false }: { limit?: number | undefined; checksValues?: boolean },
 ): Promise<ArchiveScan> {

@@ -1,7 +1,7 @@
 // The current segments of an archive. It gives readers their files, and hides from them that a compaction can replace a
 // file, and a drop can remove it, while they read.
 
-import { type DiskFile, errorCode } from "../disk/disk.js";
+import { errorCode, type ReadableFile } from "../disk/disk.js";
 import { ArchiveDamaged } from "./archive-store.js";
 import { DroppedSegments } from "./dropped.js";
 import { FileCache } from "./file-cache.js";
@@ -56,9 +56,9 @@ export class SegmentSet {
 
   /**
    * Runs a read on a segment's file, and runs it again if the file has changed in the meantime. Resolves to undefined if
-   * the segment was dropped, and throws `ArchiveDamaged` if it is lost.
+   * the segment was dropped, and throws `ArchiveDamaged` if it is lost. The read also sees the records in buffers.
    */
-  async use<T>(number: number, read: (segment: Segment, file: DiskFile) => Promise<T>): Promise<T | undefined> {
+  async use<T>(number: number, read: (segment: Segment, file: ReadableFile) => Promise<T>): Promise<T | undefined> {
     for (;;) {
       while (this.#changing !== undefined) await this.#changing;
       const { generation } = this;
@@ -66,7 +66,10 @@ export class SegmentSet {
       if (segment === undefined && this.dropped.has(number)) return undefined;
       if (segment === undefined) throw segmentMissing(number);
       try {
-        const result = await this.cache.use(this.files.path(number), (file) => read(segment, file));
+        const tail = this.tails.get(number);
+        const result = await (tail?.hasHeader === false
+          ? read(segment, tail.asFile())
+          : this.cache.use(this.files.path(number), (file) => read(segment, tail?.asFile(file) ?? file)));
         if (generation === this.generation) return result;
       } catch (cause) {
         if (generation === this.generation) throw errorCode(cause) === "ENOENT" ? segmentMissing(number) : cause;

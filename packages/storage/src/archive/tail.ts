@@ -1,8 +1,8 @@
 // Buffers the newest records of an archive segment until they have been written.
 
-import type { DiskFile } from "../disk/disk.js";
+import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { checksum } from "../format/checksum.js";
-import { getRecordHeader, kinds, putRecordHeader, recordHeaderBytes } from "../format/segment.js";
+import { getRecordHeader, kinds, putRecordHeader, recordHeaderBytes, segmentHeaderBytes } from "../format/segment.js";
 import { viewOf } from "../format/segment-reader.js";
 import { archiveSegmentBytesMax, restOfSegment } from "./archive-store.js";
 import { endlessGapIndex, Gaps, holeBytesOf, recordEndOfGap } from "./gaps.js";
@@ -136,6 +136,25 @@ export class ArchiveTail implements SegmentContent {
     const header = start > slab.used ? undefined : getRecordHeader(slab.view, offset - slab.offset, this.seed);
     if (header === undefined || start + header.length > slab.used) return undefined;
     return { kind: header.kind, index: header.index, body: slab.bytes.subarray(start, start + header.length) };
+  }
+
+  /** Returns the segment's records as they will be in its file once the buffers have been written. */
+  asFile(written?: ReadableFile): ReadableFile {
+    const read: ReadableFile["read"] = async (position, length, into) => {
+      const file = (written ?? this.file)!;
+      const start = position - segmentHeaderBytes;
+      if (!this.isBuffered(start + length - 1)) return file.read(position, length, into);
+      const bytes = new Uint8Array(Math.max(0, Math.min(length, this.end - start)));
+      // The buffers are copied first, because they can be written and reused while the file is read.
+      for (const slab of this.#slabs) {
+        const from = Math.max(start, slab.offset);
+        const to = Math.min(start + bytes.length, slab.offset + slab.used);
+        if (from < to) bytes.set(slab.bytes.subarray(from - slab.offset, to - slab.offset), from - start);
+      }
+      if (!this.isBuffered(start)) await file.read(position, this.#slabs[0].offset - start, bytes);
+      return bytes;
+    };
+    return { read, size: async () => segmentHeaderBytes + this.end };
   }
 
   /** Takes `size` bytes of a buffer, and writes a header at their start. */

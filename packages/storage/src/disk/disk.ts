@@ -56,6 +56,9 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
+/** The part of a file that a reader in the thread pool needs. */
+export type ReadableFile = Pick<DiskFile, "read" | "size">;
+
 /**
  * Reports whether an error means that there is no space left on the disk, in the quota or within the maximum file size.
  */

@@ -1,6 +1,6 @@
 // Reads and verifies the records of a segment file (see `segment.ts`).
 
-import type { DiskFile } from "../disk/disk.js";
+import type { DiskFile, ReadableFile } from "../disk/disk.js";
 import { checksum } from "./checksum.js";
 import { aligned, getRecordHeader, type RecordHeader, recordHeaderBytes } from "./segment.js";
 
@@ -112,7 +112,7 @@ export class SegmentReader {
 
 /** Reads and checks the record of this kind at `offset`, or returns a string that describes its damage. */
 export async function readRecordAt(
-  file: DiskFile,
+  file: ReadableFile,
   offset: number,
   seed: number,
   lengthHint: number,
