@@ -2,7 +2,6 @@ import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { serverVersion } from "../../../server/src/util/version.js";
 import { serveInRealTime } from "../../../server/test/harness.js";
-import { proving } from "../../../tools/scale.js";
 import { open, patience } from "./browser.js";
 import { startProxy } from "./proxy.js";
 
@@ -22,7 +21,7 @@ async function searchesIn(page: Page, ms: number): Promise<number> {
   return await searches.evaluate((begun) => begun.length);
 }
 
-it.runIf(proving)("eight tabs share one stream, and go on when the first is closed", async () => {
+it("eight tabs share one stream, and go on when the first is closed", async () => {
   const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
@@ -38,7 +37,7 @@ it.runIf(proving)("eight tabs share one stream, and go on when the first is clos
   await expect.poll(() => proxy.open(watch), patience).toBe(1);
 });
 
-it.runIf(proving)("an idle page sends nothing, and tells when the server is gone and back", async () => {
+it("an idle page sends nothing, and tells when the server is gone and back", async () => {
   const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
@@ -58,7 +57,7 @@ it.runIf(proving)("an idle page sends nothing, and tells when the server is gone
   await page.getByRole("alert").waitFor({ state: "detached" });
 });
 
-it.runIf(proving)("goes on after the server was started again, without signing in anew", async () => {
+it("goes on after the server was started again, without signing in anew", async () => {
   const first = await serveInRealTime({ "admin-password": "correct horse" });
   const admin = { "x-api-key": "correct horse" };
   await first.rest.post("enqueue", { queue: "first" }, admin);
@@ -94,7 +93,7 @@ it("asks for a key again as soon as the one in use is revoked", async () => {
   expect(await page.getByText("No queues yet").count()).toBe(0);
 });
 
-it.runIf(proving)("a slow server gets no second call of a kind, and the frame of the page waits for none", async () => {
+it("a slow server gets no second call of a kind, and the frame of the page waits for none", async () => {
   const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
@@ -124,7 +123,7 @@ it("rows of jobs follow the stream, without a search", async () => {
   expect(await page.locator("[data-row]:not(.gone)").count()).toBe(1);
 });
 
-it.runIf(proving)("a list of jobs searches again only after the stream has shown a change", async () => {
+it("a list of jobs searches again only after the stream has shown a change", async () => {
   const { url, rest } = await serveInRealTime();
   const { page } = await open(`${url}/ui/queues`, { ownClock: true });
   await page.getByText("No queues yet").waitFor();
@@ -134,36 +133,33 @@ it.runIf(proving)("a list of jobs searches again only after the stream has shown
   await page.locator(`[data-row="${await rest.add("first")}"]`).waitFor();
 });
 
-it.runIf(proving)(
-  "the tail says that it waits only when no event can be missed, and shows none twice when a tab opens",
-  async () => {
-    const { port, rest } = await serveInRealTime();
-    const proxy = await startProxy(port);
-    const connect = proxy.hold(watch);
-    const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
-    await page.getByRole("main").getByText("Connecting").waitFor();
-    connect();
-    await page.getByText("Waiting for events").waitFor();
-    const queues = page.locator('[data-row] a[href*="queues/"]');
-    await rest.add("first");
-    await queues.getByText("first").waitFor();
+it("the tail says that it waits only when no event can be missed, and shows none twice when a tab opens", async () => {
+  const { port, rest } = await serveInRealTime();
+  const proxy = await startProxy(port);
+  const connect = proxy.hold(watch);
+  const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
+  await page.getByRole("main").getByText("Connecting").waitFor();
+  connect();
+  await page.getByText("Waiting for events").waitFor();
+  const queues = page.locator('[data-row] a[href*="queues/"]');
+  await rest.add("first");
+  await queues.getByText("first").waitFor();
 
-    // The old stream goes on while the one for both tabs is on its way.
-    const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
-    const other = await page.context().newPage();
-    await other.goto(`${proxy.url}/ui/queues`);
-    await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
-    await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
-    await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
-    replace();
-    await expect.poll(() => proxy.open(watch)).toBe(1);
-    await rest.add("third");
-    await queues.getByText("third").waitFor();
-    expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
-  },
-);
+  // The old stream goes on while the one for both tabs is on its way.
+  const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
+  const other = await page.context().newPage();
+  await other.goto(`${proxy.url}/ui/queues`);
+  await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
+  await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
+  await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
+  replace();
+  await expect.poll(() => proxy.open(watch)).toBe(1);
+  await rest.add("third");
+  await queues.getByText("third").waitFor();
+  expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
+});
 
-it.runIf(proving)("the page of a job follows it without asking from time to time, until it is deleted", async () => {
+it("the page of a job follows it without asking from time to time, until it is deleted", async () => {
   const { url, rest, rpc } = await serveInRealTime();
   const id = await rest.add("followed");
   const { page } = await open(`${url}/healthz`);
@@ -181,7 +177,7 @@ it.runIf(proving)("the page of a job follows it without asking from time to time
   await page.getByText("This job was deleted").waitFor();
 });
 
-it.runIf(proving)("offers to load the pages again when they are of another version than the server", async () => {
+it("offers to load the pages again when they are of another version than the server", async () => {
   const { url } = await serveInRealTime();
   const { page } = await open(`${url}/healthz`);
   await page.route("**/index-*.js", async (route) => {

@@ -1,6 +1,5 @@
 import { beforeAll, expect, it } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
-import { proving } from "../../../tools/scale.js";
 import { expectAccessible, open } from "./browser.js";
 import { confirm } from "./steps.js";
 
@@ -69,7 +68,7 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await expect.poll(async () => (await server.rest.get("errors")).json.groups[0].state).toBe("resolved");
 });
 
-it.runIf(proving)("moves the dead jobs of one cause and deletes those of another, and leaves the rest", async () => {
+it("moves the dead jobs of one cause and deletes those of another, and leaves the rest", async () => {
   const kill = async (error: string): Promise<string> => {
     await server.rest.add("print", { max_retries: 1 });
     const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["print"], workerId: "w" });

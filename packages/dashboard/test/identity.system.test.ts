@@ -1,7 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
-import { proving } from "../../../tools/scale.js";
 import { open } from "./browser.js";
 
 const admin = { "x-api-key": "correct horse" };
@@ -59,7 +58,7 @@ it("after a sign-out, no tab has anything of the last user", async () => {
   expect(await other.locator("body").innerText()).not.toMatch(/4111|mail/);
 });
 
-it.runIf(proving)("a page goes on when its user signs in again, and gives way to another user", async () => {
+it("a page goes on when its user signs in again, and gives way to another user", async () => {
   const { page } = await open(`${ui}queues/mail`);
   await signIn(page, "alice");
   await page.context().clearCookies();
