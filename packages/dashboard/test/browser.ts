@@ -66,7 +66,7 @@ const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 
 /**
  * Fails with the rule and the elements if axe finds that a page, or its open dialog, breaks WCAG 2.2 AA. A proof also
- * checks the contrast of the dark theme everywhere; `npm test` does so only where a test asks for `bothThemes`.
+ * checks the contrast of the dark theme everywhere; a system test does so only where a test asks for `bothThemes`.
  */
 export async function expectAccessible(page: Page, { bothThemes = false } = {}): Promise<void> {
   await page.evaluate(axe);

@@ -42,6 +42,7 @@ it("never calls a queue healthy that has an alert, or whose jobs are blocked or 
   const dying = create(AttentionSchema, { kind: "dying", name: "mail", jobs: 300n });
   const found = queueStatus(queue, nowMs, [dying]);
   expect(found).toMatchObject({ text: "300 jobs died recently", needsAttention: true });
+  expect(queueStatus({ ...queue, paused: true }, nowMs, [dying]).text).toBe(`paused, ${found.text}`);
   expect(found.rank).toBeGreaterThan(queueStatus({ ...queue, paused: true, pending: 9n }, nowMs).rank);
   expect(queueStatus(queue, nowMs, [{ ...dying, name: "other" }]).text).toBe("healthy");
   expect(status({ pending: 1n })).toEqual(["1 job blocked", false]);

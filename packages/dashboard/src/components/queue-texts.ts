@@ -34,7 +34,9 @@ export function queueStatus(queue: Queue, nowMs: number, alerts: readonly Attent
   const alert = alerts.find(({ kind, name }) => name === queue.name && Object.hasOwn(alertStatus, kind));
   if (alert === undefined) return own;
   const status = alertStatus[alert.kind](alert);
-  return { ...(own.rank >= status.rank ? own : status), needsAttention: true };
+  if (own.rank >= status.rank) return { ...own, needsAttention: true };
+  // Operators often pause a queue because of an alert, so the alert must not hide the pause.
+  return { ...status, text: queue.paused ? `paused, ${status.text}` : status.text, needsAttention: true };
 }
 
 const alertStatus: Readonly<Record<string, (alert: Attention) => Omit<QueueStatus, "needsAttention">>> = {
