@@ -1,172 +1,149 @@
-// npm run prove: runs the test files of `npm test` at scale, together with those that run only in a proof. The files
-// learn about the scale from tools/scale.ts.
+// npm run prove: runs the tests that scale, part by part, and prints one table. The tests learn about the scale from
+// tools/scale.ts. The folder tools/proofs defines the parts, selects their tests and supervises their processes.
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { join, relative } from "node:path";
-import { ensureBuilt, main, root, run, step, whole } from "./lib.mjs";
+import { ensureBuilt, main, root, whole } from "./lib.mjs";
+import { estimateSeconds, oldestFirst, readRecords, recordsPath, writeRecord } from "./proof-records.mjs";
+import { partNames, parts } from "./proofs/parts.mjs";
+import { findScalingFiles, secondsPerFile, selectTests } from "./proofs/selection.mjs";
+import { supervise } from "./proofs/supervise.mjs";
+import { prepareSystemTools } from "./test-tools.mjs";
+import { listTestFiles } from "./testing/tiers.mjs";
 
-/**
- * Each test file belongs to the first part whose pattern matches its path, so the last part gets all the others.
- * `script` is a check outside vitest that runs after the part's files. `secondsMin` is a lower bound for `--seconds`.
- */
-const parts = {
-  faults: {
-    about:
-      "three real nodes with one shard and then with four, whose processes, networks, disks, clocks and power fail",
-    files: /^conformance\/test\/cluster\/faults\./,
-  },
-  soak: {
-    about: "at least 30 minutes of steady load on three real nodes, whose memory and disk use must reach a plateau",
-    files: /\/soak\./,
-    secondsMin: 1800,
-  },
-  space: {
-    about: "a real server fills its disk 24 times with different loads, restarts and recovers (needs root on Linux)",
-    files: /\/disk-filling\./,
-  },
-  backlog: {
-    about: "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore",
-    files: /^conformance\/test\/.*\/backlog\./,
-  },
-  steps: {
-    about: "10,000 workflows, and the order and agent examples, while their workers and leaders are killed",
-    files: /^conformance\/(test\/cluster\/steps|docs\/workflow-examples)\./,
-  },
-  kills: {
-    about: "a real server killed with -9 at random moments and at every failpoint",
-    files: /^conformance\/test\/kill\//,
-  },
-  alerts: {
-    about: "a real Prometheus scrapes three real nodes, and each alert fires for its fault only (needs root on Linux)",
-    files: /^conformance\/deploy\/alerts\./,
-  },
-  combined: {
-    about: "two or three faults at once on three real nodes",
-    files: /^conformance\/test\/cluster\/combined\./,
-  },
-  "combined-sim": {
-    about: "two or three faults at once on simulated clusters",
-    files: /^conformance\/test\/cluster\/combined-simulated\./,
-  },
-  shards: {
-    about: "the server with several shards",
-    files: /shard/,
-  },
-  simulation: {
-    about: "the engine against its model, and simulated clusters",
-    files: /^packages\/(engine|simulator)\/|damaged-files/,
-  },
-  raft: {
-    about: "consensus, scenarios on real clusters, and the test suite of etcd's Raft",
-    files: /^(packages\/(raft|replica)|server\/src\/cluster|conformance\/(test\/cluster|deploy))\//,
-    script: ["packages/raft/core/run-upstream.mjs"],
-  },
-  storage: {
-    about: "the log, the archive, the search index, backups, and full and failing disks",
-    files: /^(packages\/(storage|view)\/|server\/test\/(backup|disk|restore))/,
-  },
-  transport: {
-    about: "HTTP under attack, random frames and messages, and Connect's whole conformance suite",
-    files: /^(packages\/(protocol|transport)|conformance\/frames)\//,
-    script: ["tools/conformance-connect.mjs"],
-  },
-  sdks: {
-    about: "every case with every SDK on one shard and on four, and the SDKs on failing nodes and networks",
-    files: /^(conformance\/)?sdks\//,
-  },
-  outbox: {
-    about: "10,000 transactions while relays and the server are killed, and the outbox with every driver and ORM",
-    files: /^conformance\/outbox\//,
-  },
-  install: {
-    about: "the executable, the packages for npm, PyPI and Go, the container image, and the tutorials",
-    files: /^conformance\/install\//,
-  },
-  api: {
-    about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
-    files: /^(conformance|server)\//,
-  },
-  other: {
-    about: "the CLI, the dashboard and the tools",
-    files: /./,
-  },
-};
-
-const help = `Runs the checks of npm test at scale: with new seeds, for longer, and together with the tests that are too slow for npm test.
+const help = `Runs the random tests with new seeds and large inputs, together with the tests that only make sense at scale.
 
 Usage: npm run prove -- [parts] [flags]
 
 Parts (all of them by default):
-${Object.entries(parts)
-  .map(([name, { about }]) => `  ${name.padEnd(12)} ${about}`)
-  .join("\n")}
+${partNames.map((name) => `  ${name.padEnd(12)} ${parts[name].about}`).join("\n")}
 
 Flags:
+  --short      run every part except the soak briefly and with fixed seeds, as CI does
   --seconds N  roughly how many seconds each part spends on random checks, in addition to its other tests (default: 600)
-  --seed N     first seed for the random checks (default: a different one each time, printed at the start)
+  --seed N     first seed for the random checks (default: a different one each time)
+  --oldest     start with the parts that have never run or have failed, and continue with those that have waited longest
+  --minutes N  after the first part, start only parts that are expected to finish within N minutes of the beginning
   -h, --help   show this help
 
 Examples:
+  npm run prove -- --short raft storage     run two parts as in CI
   npm run prove -- faults --seconds 1200    inject faults for twenty minutes
-  npm run prove -- raft storage             run two parts
-  npm run prove -- --seed 4711              repeat an earlier run with the same seeds
+  npm run prove -- --oldest --minutes 35    run what has waited longest
 
+A part is stopped after 30 minutes plus twice its --seconds. If a part fails, the others still run, and the exit code is 1.
+Results are recorded in ${recordsPath}, unless you use --short, or set CORVO_SEED to repeat a single seed.
 Network and disk faults need root on Linux and loop devices. Otherwise they are skipped, and a power cut is simulated by killing all nodes.
-The run stops with exit code 1 as soon as a part fails.
 `;
 
-/** The number of test files that run at the same time. */
-const workers = 2;
-
-/** Asks vitest for all test files of a proof. */
-function listTestFiles() {
-  const listed = execFileSync(join(root, "node_modules/.bin/vitest"), ["list", "--filesOnly", "--json"], {
-    cwd: root,
-    encoding: "utf8",
-    env: { ...process.env, CORVO_PROVE_SECONDS: "1" },
-  });
-  return JSON.parse(listed).map(({ file }) => relative(root, file));
-}
-
-const findPart = (file) => Object.keys(parts).find((name) => parts[name].files.test(file));
-
-/** Divides a part's time among those of its files that repeat a check until their time is up. */
-function secondsPerFile(files, seconds) {
-  const repeats = /\b(seeds\(|forEachSeed\(.*, 1, |proofSeconds\b)/;
-  const timed = files.filter((file) => repeats.test(readFileSync(join(root, file), "utf8")));
-  return Math.ceil(seconds / Math.max(1, Math.ceil(timed.length / workers)));
-}
-
 const options = {
-  seconds: { type: "string", default: "600" },
-  seed: { type: "string", default: String(1 + (Date.now() % 1_000_000)) },
+  short: { type: "boolean" },
+  seconds: { type: "string" },
+  seed: { type: "string" },
+  oldest: { type: "boolean" },
+  minutes: { type: "string" },
 };
+
+/** Real clusters mostly wait for their faults to end, so short parts overlap. A long part has the machine to itself. */
+const shortRun = { short: true, partsAtOnce: 4, workers: 1, seconds: 10, budgetSeconds: Infinity };
+
+function planRun({ short, ...flags }, chosen) {
+  const known = partNames.filter((name) => !(short && parts[name].secondsMin));
+  const unknown = chosen.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`there is no ${short ? "short " : ""}part "${unknown}"; choose from ${known.join(", ")}`);
+  const names = chosen.length > 0 ? [...new Set(chosen)] : known;
+  if (short) {
+    const [flag] = Object.keys(flags);
+    if (flag !== undefined) throw new Error(`--${flag} is only for long runs; remove it or --short`);
+    return { ...shortRun, names };
+  }
+  return {
+    names: flags.oldest ? oldestFirst(names, readRecords()) : names,
+    partsAtOnce: 1,
+    workers: 2,
+    seconds: whole("seconds", flags.seconds ?? "600"),
+    seed: whole("seed", flags.seed ?? String(1 + (Date.now() % 1_000_000))),
+    budgetSeconds: flags.minutes === undefined ? Infinity : 60 * whole("minutes", flags.minutes),
+  };
+}
+
+/** Returns the current commit, with "-dirty" if anything other than the records has changed since. */
+function describeCommit() {
+  const git = (...args) => execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
+  return git("rev-parse", "--short", "HEAD") + (git("status", "--porcelain", `:!${recordsPath}`) ? "-dirty" : "");
+}
+
+const secondsSince = (startMs) => Math.round((performance.now() - startMs) / 1000);
+
+/** Runs one part, and returns its row of the table. */
+async function runPart(name, { short, seconds, seed, workers }, scalingFiles, interrupted) {
+  const startMs = performance.now();
+  const onLine = (line) => console.log(`${name.padEnd(12)} | ${line}`);
+  const command = `npm run prove -- ${name} ${short ? "--short" : `--seconds ${seconds} --seed ${seed}`}`;
+  onLine(`Starting: ${command}`);
+  const row = { name, command, result: "failed" };
+  const deadline = AbortSignal.timeout((1800 + 2 * seconds) * 1000);
+  try {
+    const tests = selectTests(name, scalingFiles, short);
+    const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, workers, script: parts[name].script })];
+    const env = {
+      CORVO_PROVE_SECONDS: String(short ? seconds : secondsPerFile(tests, seconds, workers)),
+      CORVO_PROVE_SHORT: short ? "1" : "",
+      CORVO_FROM_SEED: String(seed ?? ""),
+    };
+    const signal = AbortSignal.any([interrupted, deadline]);
+    const onMessage = (counts) => Object.assign(row, counts);
+    if ((await supervise(args, { env, signal, onLine, onMessage })) && row.passed > 0) row.result = "passed";
+  } catch (error) {
+    onLine(`error: ${error.message}`);
+  }
+  if (deadline.aborted) row.result = "timed out";
+  if (interrupted.aborted) row.result = "interrupted";
+  onLine(`Result: ${row.result}`);
+  return { ...row, elapsedSeconds: secondsSince(startMs) };
+}
+
+function printTable(rows) {
+  const print = (name, result, numbers, command) =>
+    console.log(name.padEnd(13), result.padEnd(11), ...numbers.map((n) => String(n ?? "-").padStart(7)), "", command);
+  console.log();
+  print("Part", "Result", ["Passed", "Failed", "Seconds"], "To repeat it");
+  for (const { name, result, passed, failed, elapsedSeconds, command = "" } of rows)
+    print(name, result, [passed, failed, elapsedSeconds], command);
+}
 
 main(
   async (values, chosen) => {
-    const names = Object.keys(parts);
-    const unknown = chosen.find((name) => !names.includes(name));
-    if (unknown !== undefined) throw new Error(`there is no part "${unknown}"; choose from ${names.join(", ")}`);
-    const seconds = whole("seconds", values.seconds);
-    const seed = whole("seed", values.seed);
+    const plan = planRun(values, chosen);
+    const startMs = performance.now();
+    const commit = plan.short || process.env.CORVO_SEED ? undefined : describeCommit();
     await ensureBuilt();
-    const again = ["npm run prove --", ...chosen, `--seconds ${seconds} --seed ${seed}`].join(" ");
-    process.stderr.write(`To repeat this run: ${again}\n`);
-    const testFiles = listTestFiles();
-    for (const name of chosen.length > 0 ? chosen : names) {
-      const { about, script, secondsMin = 0 } = parts[name];
-      const files = testFiles.filter((file) => findPart(file) === name);
-      if (files.length === 0) throw new Error(`no test file belongs to the part "${name}"`);
-      const perFile = Math.max(secondsMin, secondsPerFile(files, seconds));
-      const env = { CORVO_PROVE_SECONDS: String(perFile), CORVO_FROM_SEED: String(seed) };
-      await step(`${name}: ${about}`, async () => {
-        const paths = files.map((file) => join(root, file));
-        await run("vitest", ["run", `--maxWorkers=${workers}`, "--disableConsoleIntercept", ...paths], { env }).catch(
-          (cause) => Promise.reject(new Error(`the part "${name}" failed. To repeat it: ${again}`, { cause })),
-        );
-        if (script !== undefined) await run(process.execPath, script);
-      });
+    await prepareSystemTools();
+    const scalingFiles = findScalingFiles(listTestFiles());
+
+    const interruption = new AbortController();
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => interruption.abort());
+    process.stdout.on("error", () => interruption.abort()); // The reader of a pipe has exited.
+    const rows = new Map();
+    const waiting = [...plan.names];
+    async function runWaitingParts() {
+      while (waiting.length > 0 && !interruption.signal.aborted) {
+        const name = waiting.shift();
+        const seconds = Math.max(plan.seconds, parts[name].secondsMin ?? 0);
+        // The first part always runs, because a part that is longer than the budget would otherwise wait for ever.
+        const fits = secondsSince(startMs) + estimateSeconds(readRecords()[name], seconds) <= plan.budgetSeconds;
+        if (!fits && rows.size > 0) continue;
+        rows.set(name, await runPart(name, { ...plan, seconds }, scalingFiles, interruption.signal));
+        const { elapsedSeconds, result } = rows.get(name);
+        if (commit === undefined || result === "interrupted") continue;
+        writeRecord(name, { commit, date: new Date().toISOString(), seed: plan.seed, seconds, elapsedSeconds, result });
+      }
     }
+    await Promise.all(Array.from({ length: plan.partsAtOnce }, runWaitingParts));
+
+    printTable(plan.names.map((name) => rows.get(name) ?? { name, result: "not started" }));
+    if (commit !== undefined) console.log(`\nCommit ${recordsPath} to keep these results.`);
+    const failed = [...rows.values()].filter(({ result }) => result !== "passed").map(({ name }) => name);
+    if (failed.length > 0) throw new Error(`these parts did not pass: ${failed.join(", ")}`);
   },
   { help, options, allowPositionals: true },
 );

@@ -4,11 +4,13 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { main, root, run } from "./lib.mjs";
 import { readJson } from "./pack/sbom.mjs";
+import { findUnprovenParts, readRecords } from "./proof-records.mjs";
 import { lineOf, runAll, stepsOf, tagsOf } from "./release-steps.mjs";
 
 const help = `Publishes a version. It writes the version into every file, records the API for \`npm run lint\`, builds and tests the
 packages, commits and tags, uploads the packages to npm and PyPI, and pushes the commit with the tags of the Go modules.
 
+Every part of \`npm run prove\` must have passed its latest long run.
 Without --publish, it only prints the commands that it would run.
 
 Usage: npm run release -- [flags]
@@ -30,9 +32,11 @@ const git = (...args) => execFileSync("git", args, { cwd: root, encoding: "utf8"
 /** Why this version cannot be released from this checkout. */
 function obstacles(version) {
   const taken = git("tag", "--list", ...tagsOf(version));
+  const unproven = findUnprovenParts(readRecords());
   return [
     ...(git("status", "--porcelain") === "" ? [] : ["the checkout has changes that are not committed"]),
     ...(taken === "" ? [] : [`these tags exist already: ${taken.replaceAll("\n", ", ")}`]),
+    ...(unproven.length === 0 ? [] : [`some proofs have no recorded pass: run npm run prove -- ${unproven.join(" ")}`]),
   ];
 }
 

@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
-import { proving, seedOr, seeds } from "./scale.js";
+import { proving, scaleVariables, seedOr, seeds } from "./scale.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -23,10 +23,12 @@ export async function withSeed<T>(seed: number, check: (seed: number) => T | Pro
   try {
     return await check(seed);
   } catch (cause) {
-    const scale = proving ? "CORVO_PROVE_SECONDS=1 " : "";
-    throw new Error(`Seed ${seed} failed. Reproduce it with: ${scale}CORVO_SEED=${seed} ${currentTestCommand()}`, {
-      cause,
-    });
+    throw new Error(
+      `Seed ${seed} failed. Reproduce it with: ${scaleVariables}CORVO_SEED=${seed} ${currentTestCommand()}`,
+      {
+        cause,
+      },
+    );
   }
 }
 

@@ -1,0 +1,96 @@
+// The parts of `npm run prove`. Each test file that scales belongs to the first part whose `files` match its path, so the
+// last part gets all the others. A part can also have these fields:
+//
+//   script         a check outside Vitest, which runs after the part's files
+//   secondsMin     a lower bound for --seconds; such a part has no short form
+//   wholeInShort   files that a short proof runs completely, in addition to the tests that selection.mjs finds
+export const parts = {
+  faults: {
+    about:
+      "three real nodes with one shard and then with four, whose processes, networks, disks, clocks and power fail",
+    files: /^conformance\/test\/cluster\/faults\./,
+  },
+  soak: {
+    about: "at least 30 minutes of steady load on three real nodes, whose memory and disk use must reach a plateau",
+    files: /\/soak\./,
+    secondsMin: 1800,
+  },
+  space: {
+    about: "a real server fills its disk with different loads, restarts and recovers (needs root on Linux)",
+    files: /\/disk-filling\./,
+  },
+  backlog: {
+    about: "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore",
+    files: /^conformance\/test\/.*\/backlog\./,
+  },
+  steps: {
+    about: "workflows, and the order and agent examples, while their workers and leaders are killed",
+    files: /^conformance\/(test\/cluster\/steps|docs\/workflow-examples)\./,
+  },
+  kills: {
+    about: "a real server killed with -9 at random moments and at every failpoint",
+    files: /^conformance\/test\/kill\//,
+  },
+  alerts: {
+    about: "a real Prometheus scrapes three real nodes, and each alert fires for its fault only (needs root on Linux)",
+    files: /^conformance\/deploy\/alerts\./,
+  },
+  combined: {
+    about: "two or three faults at once on three real nodes",
+    files: /^conformance\/test\/cluster\/combined\./,
+  },
+  "combined-sim": {
+    about: "two or three faults at once on simulated clusters",
+    files: /^conformance\/test\/cluster\/combined-simulated\./,
+  },
+  shards: {
+    about: "the server with several shards",
+    files: /shard/,
+  },
+  simulation: {
+    about: "the engine against its model, and simulated clusters",
+    files: /^packages\/(engine|simulator)\/|damaged-files/,
+  },
+  raft: {
+    about: "consensus, scenarios on real clusters, and the test suite of etcd's Raft",
+    files: /^(packages\/(raft|replica)|server\/src\/cluster|conformance\/(test\/cluster|deploy))\//,
+    script: "packages/raft/core/run-upstream.mjs",
+  },
+  storage: {
+    about: "the log, the archive, the search index, backups, and full and failing disks",
+    files: /^(packages\/(storage|view)\/|server\/test\/(backup|disk|restore))/,
+  },
+  transport: {
+    about: "HTTP under attack, random frames and messages, and Connect's whole conformance suite",
+    files: /^(packages\/(protocol|transport)|conformance\/frames)\//,
+    wholeInShort: /^conformance\/frames\//,
+    script: "tools/conformance-connect.mjs",
+  },
+  sdks: {
+    about: "every case with every SDK on one shard and on four, failing nodes and networks, and Go's race detector",
+    files: /^(conformance\/)?sdks\//,
+  },
+  outbox: {
+    about: "transactions while relays and the server are killed, and the outbox with every driver and ORM",
+    files: /^conformance\/outbox\//,
+  },
+  install: {
+    about: "the executable, the packages for npm, PyPI and Go, the container image, and the tutorials",
+    files: /^conformance\/install\//,
+  },
+  api: {
+    about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
+    files: /^(conformance|server)\//,
+  },
+  dashboard: {
+    about: "the dashboard in a browser, in both themes and at every width",
+    files: /^packages\/dashboard\//,
+    wholeInShort: /\/pages\./,
+  },
+  other: {
+    about: "the demo and the CLI",
+    files: /./,
+  },
+};
+
+export const partNames = Object.keys(parts);
