@@ -1,16 +1,16 @@
 import { expect, it } from "vitest";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { type ServerProcess, startProcess } from "../../server/test/process.js";
-import { proofSeconds, proving, requestedSeed, scaled, seedOr } from "../../tools/scale.js";
+import { longProof, proofSeconds, requestedSeed, scaled, seedOr } from "../../tools/scale.js";
 import { type Amount, besides, type Fuzzed, fuzz } from "./fuzz.js";
 
 const first = seedOr(1);
 /** Until caches are full and code is compiled. */
-const warmUp: Amount = { connections: scaled(300, 2_000) };
-const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 });
+const warmUp: Amount = { connections: scaled(300, 2_000, 300) };
+const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds * 1000 }, { connections: 600 });
 /** Node and V8 may remember the last object of a kind. A leak keeps dozens. */
 const keptSocketsMax = 4;
-/** Upper limit for a call of a healthy client, even on a busy machine. Only a proof checks it. */
+/** Upper limit for a call of a healthy client, even on a busy machine. Only a long proof checks it. */
 const patienceMs = 5_000;
 const key = "a-key-of-the-frame-fuzzer";
 
@@ -38,7 +38,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
     after,
   );
 
-  if (proving) expect(slowestMs).toBeLessThan(patienceMs);
+  if (longProof) expect(slowestMs).toBeLessThan(patienceMs);
   expect(server.lines.filter((line) => line.includes("level=ERROR")).slice(0, 5)).toEqual([]);
   expect(after).toBeLessThan(before * 1.1);
   expect(await server.signal("SIGTERM")).toBe(0);

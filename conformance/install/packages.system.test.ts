@@ -14,8 +14,8 @@ import { commands } from "../../packages/cli/src/commands/index.js";
 import { bytecodeCache, prepare as preparePython, wheels } from "../../sdks/python/environment.mjs";
 import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
-import { proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
+import { longProof, proving, scaled } from "../../tools/scale.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
 import { imageCommand } from "./image.js";
@@ -69,7 +69,7 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
     if (process.env.CORVO_TEST_PACKAGES) return;
     // `tools/pack.mjs` would first rebuild a checkout that has changed, while other tests are using the bundles.
     const { packAll } = await import(`${root}tools/pack/packages.mjs`);
-    await packAll(packages, { fast: !proving });
+    await packAll(packages, { fast: !longProof });
   }, 900_000);
 
   test("include every file that a release uploads, and name Node in their licences and SBOM", async () => {

@@ -11,14 +11,15 @@ import { temporaryDirectory } from "../../server/test/harness.js";
 import { corvoArgs, startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
 import { withoutSearch } from "../../server/test/small-files.js";
+import { shortProof, startDeadline } from "../../tools/scale.js";
 import { startPostgres } from "./postgres.js";
 import { createOutbox, takePayloads } from "./testbed.js";
 
 const postgresUrl = await startPostgres();
-const [transactions, kills] = [10_000, 20];
+const perKill = shortProof ? 100 : 500;
 
 test.each(["postgres", "sqlite"] as const)(
-  "with %s, 8,000 commits of 10,000 transactions become 8,000 jobs",
+  "with %s, each commit becomes one job, and no rollback does",
   async (kind) => {
     const db = await createOutbox(kind, postgresUrl);
     const dir = temporaryDirectory();
@@ -80,8 +81,10 @@ test.each(["postgres", "sqlite"] as const)(
 
     // Half of the kills come after Corvo has added a round's jobs and before the relay has heard of it. The others come
     // at whatever point the processes have reached.
-    const perKill = transactions / kills;
-    for (let round = 0; round < kills; round++) {
+    // Four rounds cover each combination of victim and moment.
+    const hasTime = startDeadline(0.4);
+    let round = 0;
+    for (; round === 0 || round % 4 !== 0 || hasTime(); round++) {
       const kill = round % 2 === 0 ? killRelay : killServer;
       let killed: Promise<void> | undefined;
       for (let i = 0; i < perKill; i++) {
@@ -98,8 +101,9 @@ test.each(["postgres", "sqlite"] as const)(
       await exit;
     }
     const payloads = (await takePayloads(rest, "orders")) as number[];
-    expect([committed.length, lostResponses]).toEqual([8000, kills / 2]);
+    expect([committed.length, lostResponses]).toEqual([(round * perKill * 4) / 5, round / 2]);
     expect(payloads.sort((a, b) => a - b)).toEqual(committed);
+    console.log(`With ${kind}, ${committed.length} commits survived ${round} kills.`);
     await server.signal("SIGTERM");
   },
 );

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { scaled } from "../../tools/scale.js";
+import { longProof } from "../../tools/scale.js";
 import { cleanUps } from "./clean-up.js";
 import { smallFiles } from "./small-files.js";
 
@@ -12,8 +12,8 @@ export const corvo = fileURLToPath(new URL("../../packages/cli/bin/corvo.mjs", i
 /** A cluster's node that lives for seconds would spend half of its CPU time on optimizing code that hardly runs. */
 export const withoutOptimizers = ["--max-optimized-bytecode-size=0", "--no-maglev", "--liftoff-only"];
 
-/** The arguments of Node that run `corvo`. A proof runs it as in production. */
-export const corvoArgs = [...scaled(withoutOptimizers, []), corvo];
+/** The arguments of Node that run `corvo`. A long proof runs it as in production. */
+export const corvoArgs = [...(longProof ? [] : withoutOptimizers), corvo];
 
 /** `corvo server` as a process. Needs a build. */
 export class ServerProcess {

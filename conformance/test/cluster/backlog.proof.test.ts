@@ -5,6 +5,7 @@ import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../../server/test/harness.js";
 import { residentBytes, startProcess } from "../../../server/test/process.js";
+import { longProof } from "../../../tools/scale.js";
 import { corvo, verified } from "../kill/aimed.js";
 import { addBacklog, backlogBytes, backlogFlags, backlogJobs, backlogPayload, drainBacklog } from "../kill/backlog.js";
 import { dataDirOf, flipInArchive } from "./faults.js";
@@ -20,7 +21,8 @@ test("new nodes catch up with a large backlog, a damaged payload is repaired, an
   await settled(nodes);
   for (const { process } of [second, third]) {
     await process.line(/installed a snapshot from the leader/);
-    expect(residentBytes(process)).toBeLessThan(backlogBytes);
+    // The backlog of a short proof is smaller than an idle process.
+    if (longProof) expect(residentBytes(process)).toBeLessThan(backlogBytes);
   }
   const quarter = Math.floor(backlogJobs / 4);
   await makeLeader(second, nodes);

@@ -12,7 +12,7 @@ import { generator } from "../kill/random.js";
 import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally, type Testbed } from "./combined-faults.js";
 import { SimulatedTestbed } from "./simulated-testbed.js";
 
-const roundsPerCluster = scaled(2, 5);
+const roundsPerCluster = scaled(2, 5, 2);
 
 let core: WebAssembly.Module;
 beforeAll(async () => {
@@ -125,7 +125,7 @@ test("found: a node that follows a leader which lacks its committed entries", ()
 
 test("under two or three faults at once, a cluster keeps its jobs, or stops and says why", async () => {
   const tally = new Tally();
-  await forEachSeed(scaled([1], [1, 2, 3]), 0.6, (seed) =>
+  await forEachSeed(scaled([1], [1, 2, 3], []), 0.6, (seed) =>
     simulate(seed, (testbed, random) => tally.runRandomPlans(testbed, random, roundsPerCluster)),
   );
   if (proving) console.log(`In the simulator: ${tally}`);
@@ -134,7 +134,7 @@ test("under two or three faults at once, a cluster keeps its jobs, or stops and 
 test("under two or three faults at once, no limit is exceeded and no sequence is reordered", async () => {
   const tally = new Tally();
   let starts = 0;
-  await forEachSeed(scaled([3], [1, 2, 3]), 0.4, (seed) =>
+  await forEachSeed(scaled([3], [1, 2, 3], []), 0.4, (seed) =>
     simulate(seed, async (testbed, random) => {
       // After a loss that no node can detect, the cluster may forget starts that its clients have seen.
       testbed.unavailable = ["rollback", "freshLoss"];

@@ -3,6 +3,7 @@ import { openStorage } from "@corvo/storage";
 import { beforeEach, expect, test } from "vitest";
 import { nodeRandom } from "../../../server/src/util/random.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { shortProof } from "../../../tools/scale.js";
 import { forEachSeed } from "../../../tools/seeded.js";
 import { generator } from "../kill/random.js";
 import { CombinedFaults, type Fault, lastCopyReturnsLast, Tally } from "./combined-faults.js";
@@ -13,7 +14,7 @@ import { busyNode } from "./under-faults.js";
 beforeEach(cleanUpFromHere);
 
 const hasMachines = await canMakeMachines();
-const roundsPerCluster = 8;
+const roundsPerCluster = shortProof ? 1 : 8;
 /** A cluster mostly waits for its faults to end, so two run side by side. */
 const sideBySide = 2;
 

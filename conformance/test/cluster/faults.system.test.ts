@@ -5,7 +5,7 @@ import { connectWeb } from "@corvo/sdk/web";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
 import { serveInRealTime } from "../../../server/test/harness.js";
-import { proofSeconds, proving, seedOr, seeds } from "../../../tools/scale.js";
+import { proofSeconds, proving, seedOr, seeds, shortProof } from "../../../tools/scale.js";
 import { History } from "../kill/history.js";
 import { examine, examineIsolation, load, payloadOf, queues, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
@@ -193,18 +193,20 @@ async function runCluster(
   return { struck, struckShards, jobs, violations: violations() };
 }
 
+const faultsPerClusterMax = shortProof ? 3 : Number.POSITIVE_INFINITY;
+
 /** Runs clusters through all kinds of faults, `sideBySide` at a time, until `share` of the proof's time has passed. */
 async function prove(setup: Setup, sideBySide: number, share: number): Promise<void> {
-  const endMs = startMs + share * proofSeconds * 1000;
+  const endMs = shortProof ? Number.POSITIVE_INFINITY : startMs + share * proofSeconds * 1000;
   const kinds = availableFaults(hasMachines);
   const outcomes: Outcome[] = [];
   for (const seed of seeds([])) {
-    const again = `CORVO_SEED=${seed} npm run prove -- faults --seconds 3600`;
+    const again = `CORVO_SEED=${seed} npm run prove -- faults ${shortProof ? "--short" : "--seconds 3600"}`;
     console.log(`To repeat what follows: ${again}`);
     const cleanUp = cleanUpFromHere(); // The disks of the machines take memory.
     // Power cuts get a triple share.
     const runs = Array.from({ length: sideBySide }, (_, i) => sideBySide * seed + i).map((clusterSeed) => {
-      const plan = shuffled([...kinds, "powerCut", "powerCut"], clusterSeed);
+      const plan = shuffled([...kinds, "powerCut", "powerCut"], clusterSeed).slice(0, faultsPerClusterMax);
       return runCluster({ ...setup, store: clusterSeed % 4 === 3 ? "level" : undefined }, plan, clusterSeed, endMs);
     });
     // The test can report only one failure, and only when all tests have ended.
@@ -255,7 +257,7 @@ test("the checks notice a job that appears in another namespace", async () => {
 });
 
 // In `npm test`, kill.smoke.test.ts plants the same loss on a single node.
-test.runIf(proving).each([oneShard, fourShards])(
+test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
   "the checks notice lost jobs when all nodes get an old copy of their data (shards: $shards)",
   async (setup) => {
     const { violations } = await runCluster(setup, ["rolledBack"], seedOr(2026));

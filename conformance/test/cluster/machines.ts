@@ -61,6 +61,8 @@ export function makeMachines(count: number, folder: string, shards: number): Mac
   const { bridge, network } = unusedNetwork();
   ip("link", "add", bridge, "type", "bridge");
   cleanUps.push(() => ip("link", "del", bridge));
+  // The alias tells `npm run prove` which networks to remove after it has killed a test.
+  ip("link", "set", bridge, "alias", folder);
   ip("address", "add", `${network}.254/24`, "dev", bridge);
   ip("link", "set", bridge, "up");
   return Array.from({ length: count }, (_, i) => {

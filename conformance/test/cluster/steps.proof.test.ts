@@ -1,26 +1,28 @@
-// Runs 10,000 workflows of ten steps, with sleeps, signals and children, while workers and leaders are killed.
+// Runs workflows of ten steps, with sleeps, signals and children, while workers and leaders are killed. It adds one
+// round of workflows after another to the same cluster until its time is up.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@corvo/sdk";
 import { expect, onTestFinished, test } from "vitest";
+import { shortProof, startDeadline } from "../../../tools/scale.js";
 import { leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { startScript } from "./scripts.js";
 
-const runs = 10_000;
-const kills = 12;
+const runsPerRound = shortProof ? 400 : 2500;
+const killsPerRound = shortProof ? 2 : 3;
 
-/** Calls `act` for every run, 200 at a time. */
-async function forEachRun(act: (n: number) => Promise<void>): Promise<void> {
-  let next = 0;
+/** Calls `act` for the runs from `first` up to `end`, 200 at a time. */
+async function forEachRun(first: number, end: number, act: (n: number) => Promise<void>): Promise<void> {
+  let next = first;
   const lane = async () => {
-    while (next < runs) await act(next++);
+    while (next < end) await act(next++);
   };
   await Promise.all(Array.from({ length: 200 }, lane));
 }
 
 /** Returns the steps that ran under a later lease than the one that recorded them, or that had two different results. */
-function findRepeatedSteps(journal: string[][]): string[] {
+function findRepeatedSteps(journal: string[][], runs: number): string[] {
   const recordedBy = new Map(
     journal.filter(([event]) => event === "recorded").map(([, step, fence]) => [step, Number(fence)]),
   );
@@ -41,26 +43,33 @@ test("every result is right, no recorded step runs again, and no signal or wake-
   const completed = async (queue: string) => (await corvo.queues()).find(({ name }) => name === queue)?.completed ?? 0;
 
   const ids: string[] = [];
-  const producing = forEachRun(async (n) => {
-    ids[n] = (await corvo.enqueue("runs", n, { maxAttempts: 100, backoff: "none" })).id;
-    for (const message of [`first ${n}`, `second ${n}`]) {
-      await sleep((n * 37) % 1000); // Some signals arrive before their step waits, and others after.
-      await corvo.signal(ids[n], "message", message);
-    }
-  });
-  const killing = (async () => {
-    for (let kill = 1; kill <= kills; kill++) {
-      await until(async () => (await completed("double")) >= (2 * runs * kill) / kills);
-      expect(await completed("runs"), "runs that were completed before a kill").toBeLessThan(runs);
-      const leader = await leaderOf(nodes);
-      await Promise.all([workers[kill % 2].killAndRestart(), leader.kill()]);
-      await leader.start();
-    }
-  })();
-  await Promise.all([producing, killing]);
-  await until(async () => (await completed("runs")) === runs);
+  const hasTime = startDeadline(0.8); // Checking the results takes the rest.
+  let runs = 0;
+  let kills = 0;
+  do {
+    const first = runs;
+    runs += runsPerRound;
+    const producing = forEachRun(first, runs, async (n) => {
+      ids[n] = (await corvo.enqueue("runs", n, { maxAttempts: 100, backoff: "none" })).id;
+      for (const message of [`first ${n}`, `second ${n}`]) {
+        await sleep((n * 37) % 1000); // Some signals arrive before their step waits, and others after.
+        await corvo.signal(ids[n], "message", message);
+      }
+    });
+    const killing = (async () => {
+      for (let kill = 1; kill <= killsPerRound; kill++) {
+        await until(async () => (await completed("double")) >= 3 * first + (2 * runsPerRound * kill) / killsPerRound);
+        expect(await completed("runs"), "runs that were completed before a kill").toBeLessThan(runs);
+        const leader = await leaderOf(nodes);
+        await Promise.all([workers[kills++ % 2].killAndRestart(), leader.kill()]);
+        await leader.start();
+      }
+    })();
+    await Promise.all([producing, killing]);
+    await until(async () => (await completed("runs")) === runs);
+  } while (hasTime());
 
-  await forEachRun(async (n) => {
+  await forEachRun(0, runs, async (n) => {
     expect(await corvo.job(ids[n])).toMatchObject({ result: [`first ${n}`, `second ${n}`, 6 * n + 9], stepCount: 10 });
     expect((await corvo.steps(ids[n])).unreadSignals).toEqual([]);
   });
@@ -69,10 +78,10 @@ test("every result is right, no recorded step runs again, and no signal or wake-
     .trim()
     .split("\n")
     .map((line) => line.split(" "));
-  expect(findRepeatedSteps(journal)).toEqual([]);
+  expect(findRepeatedSteps(journal, runs)).toEqual([]);
   await settled(nodes);
   const interrupted = journal.filter(([event]) => event === "started").length - 3 * runs;
   console.log(
     `${runs} runs survived ${kills} kills, which interrupted ${interrupted} steps before they were recorded.`,
   );
-}, 1_200_000);
+});

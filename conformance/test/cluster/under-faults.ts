@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { proving } from "../../../tools/scale.js";
+import { longProof } from "../../../tools/scale.js";
 import { busyStorage } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import type { Fault } from "./faults.js";
@@ -28,7 +28,7 @@ export const strikeMsMax = 3 * healMsMax;
 export async function threeNodes(hasMachines: boolean, shards: number, store = "segments"): Promise<ClusterNode[]> {
   const make = hasMachines ? nodesOnMachines : nodesOf;
   // Each shard has its own search index, and starting those would be most of the cost of a short test.
-  const commands = shards > 1 && !proving ? documentedWithoutSearch : documented;
+  const commands = shards > 1 && !longProof ? documentedWithoutSearch : documented;
   const nodes = await make(
     commands.map((command) => `${command} ${busyNode} --raft-shards ${shards} --raft-store ${store}`),
   );

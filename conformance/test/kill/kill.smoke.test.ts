@@ -3,21 +3,21 @@ import { expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../../server/test/harness.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
-import { proving, scaled, seedOr, seeds } from "../../../tools/scale.js";
+import { proving, scaled, scaleVariables, seedOr, seeds } from "../../../tools/scale.js";
 import { living } from "./aimed.js";
 import { awaitErasure, crash, examineDirectory } from "./crashes.js";
 import { History } from "./history.js";
 import { payloadOf, queues } from "./load.js";
 import { generator } from "./random.js";
 
-const killsPerSeed = scaled(3, 10);
+const killsPerSeed = scaled(3, 10, 3);
 
 test("after kill -9 at random moments, every acknowledged job is there exactly once", async () => {
   let [kills, jobs] = [0, 0];
   for (const seed of seeds([2026])) {
     const cleanUp = cleanUpFromHere();
     const [dir, history, random] = [temporaryDirectory(), new History(), generator(seed)];
-    const again = `${scaled("", "CORVO_PROVE_SECONDS=1 ")}CORVO_SEED=${seed} npx vitest run conformance/test/kill/kill`;
+    const again = `${scaleVariables}CORVO_SEED=${seed} npx vitest run conformance/test/kill/kill`;
     const flags = { "raft-store": seed % 3 === 0 ? "level" : "segments" };
     for (let i = 0; i < killsPerSeed; i++) {
       // Some servers live long enough to expire jobs and to compact their segments.

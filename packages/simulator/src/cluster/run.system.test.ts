@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
 import { beforeAll, expect, test } from "vitest";
-import { proving, requestedSeed, scaled, seedOr } from "../../../../tools/scale.js";
+import { longProof, proving, requestedSeed, scaled, seedOr } from "../../../../tools/scale.js";
 import { expectPlantedBugFound, forEachSeed, withSeed } from "../../../../tools/seeded.js";
 import { bugs, type Search } from "./bugs.js";
 import { ClusterRun } from "./run.js";
@@ -10,7 +10,7 @@ import { ClusterRun } from "./run.js";
  * The remainders of a seed choose the number of first nodes and the speed of the disks. `npm test` has each number and
  * each speed, and a proof has all combinations.
  */
-const fixedSeeds = scaled([3, 4, 14], [1, 2, 3, 4, 8, 12]);
+const fixedSeeds = scaled([3, 4, 14], [1, 2, 3, 4, 8, 12], [3, 4, 14]);
 /** Clients with flow control make a run slower, so `npm test` adds them only to this run. */
 const flowSeed = 3;
 
@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 
 async function run(seed: number, bug?: keyof typeof bugs) {
-  const { kinds, flow }: Partial<Search> = bug ? bugs[bug] : { flow: proving || seed === flowSeed };
+  const { kinds, flow }: Partial<Search> = bug ? bugs[bug] : { flow: longProof || seed === flowSeed };
   const one = new ClusterRun({ seed, core, bug, kinds, flow });
   try {
     return await one.run();
