@@ -84,11 +84,12 @@ async function runPart(name, { short, seconds, seed, workers }, scalingFiles, in
   const deadline = AbortSignal.timeout((1800 + 2 * seconds) * 1000);
   try {
     const tests = selectTests(name, scalingFiles, short);
-    const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, workers, script: parts[name].script })];
+    const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, script: parts[name].script })];
     const env = {
       CORVO_PROVE_SECONDS: String(short ? seconds : secondsPerFile(tests, seconds, workers)),
       CORVO_PROVE_SHORT: short ? "1" : "",
       CORVO_FROM_SEED: String(seed ?? ""),
+      VITEST_MAX_WORKERS: String(workers), // Unlike --maxWorkers, this also overrides the setting of each project.
     };
     const signal = AbortSignal.any([interrupted, deadline]);
     const onMessage = (counts) => Object.assign(row, counts);

@@ -6,10 +6,9 @@ import { main, root, run, step } from "../lib.mjs";
 import { findGaps } from "./selection.mjs";
 
 main(async () => {
-  const { tests, workers, script } = JSON.parse(process.argv[2]);
+  const { tests, script } = JSON.parse(process.argv[2]);
   const vitest = await createVitest("test", {
     watch: false,
-    maxWorkers: workers,
     disableConsoleIntercept: true,
     reporters: ["./tools/testing/reporter.mjs"],
   });
