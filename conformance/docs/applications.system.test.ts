@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
-import { proving } from "../../tools/scale.js";
+import { longProof, proving } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
 import { documentedWithoutSearch, leaderOf, threeVoters, until } from "../test/cluster/nodes.js";
 import { type Block, readPage, root } from "./pages.js";
@@ -118,7 +118,7 @@ test("the route handlers of the Next.js application work as its guide says", asy
   await terminal.expectOtherJobsHidden("/api/subscriptions");
 });
 
-test.runIf(proving)(
+test.runIf(longProof)(
   "the Next.js application builds with the packed SDK, and works in production mode",
   async () => {
     const folder = temporaryDirectory();

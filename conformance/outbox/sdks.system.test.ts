@@ -18,7 +18,7 @@ import {
   type StandardSchema,
 } from "../../sdks/typescript/src/index.js";
 import { serve } from "../../server/test/harness.js";
-import { proving } from "../../tools/scale.js";
+import { longProof, proving } from "../../tools/scale.js";
 import { install, root, run } from "../deploy/programs.js";
 import { readPage } from "../docs/pages.js";
 import { startPostgres } from "./postgres.js";
@@ -195,7 +195,7 @@ test.runIf(proving)("asyncpg, psycopg2 and asynchronous SQLAlchemy add only the 
   await expectOnlyCommittedJobs(...drivers, "sqlalchemy_async_connection");
 });
 
-test.runIf(proving)(
+test.runIf(longProof)(
   "Drizzle and Prisma add only the jobs that commit, and their transactions fit the types",
   async () => {
     const prismaVersion = "7.10.1";

@@ -2,6 +2,7 @@ import { connect, Worker } from "@corvo/sdk";
 import { beforeEach, expect, test } from "vitest";
 import { Events } from "../../../sdks/typescript/src/testing/events.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { shortProof } from "../../../tools/scale.js";
 import { documented, leaderOf, nodesOf, settled, until } from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
@@ -13,7 +14,8 @@ const ends = [
   ["stopped", "SIGTERM"],
 ] as const;
 
-test.each(ends)(
+// The smoke tests already kill a leader in CI.
+test.each(shortProof ? ends.slice(1) : ends)(
   "while leaders are %s, no call of the SDK fails, and every job is completed once",
   async (_, signal) => {
     const nodes = await nodesOf(documented);
@@ -58,5 +60,4 @@ test.each(ends)(
     expect(events.of("ack_refused")).toEqual([]);
     for (const client of clients) client.close();
   },
-  300_000,
 );

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@corvo/sdk";
 import { expect, onTestFinished, test } from "vitest";
 import { shortProof, startDeadline } from "../../../tools/scale.js";
-import { leaderOf, settled, threeVoters, until } from "./nodes.js";
+import { documented, documentedWithoutSearch, leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { startScript } from "./scripts.js";
 
 const runsPerRound = shortProof ? 400 : 2500;
@@ -35,7 +35,7 @@ function findRepeatedSteps(journal: string[][], runs: number): string[] {
 }
 
 test("every result is right, no recorded step runs again, and no signal or wake-up is lost", async () => {
-  const nodes = await threeVoters();
+  const nodes = await threeVoters(undefined, shortProof ? documentedWithoutSearch : documented);
   const env = { CORVO_SERVER: nodes.map(({ url }) => url).join(), JOURNAL: join(nodes[0].folder, "journal") };
   const corvo = connect({ url: env.CORVO_SERVER });
   onTestFinished(() => corvo.close());
