@@ -1,4 +1,5 @@
 // Runs the tests of corvo.django with Django 6, which needs a newer Python. python.system.test.ts runs them with Django 5.2.
+import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, test } from "vitest";
@@ -15,8 +16,10 @@ test("the backend and its worker work with Django 6", async (context) => {
   const requirements = readFileSync(join(here, "requirements.txt"), "utf8");
   const pinned = requirements.match(/^(googleapis|h2|protobuf|psycopg|pytest|watchfiles).*/gm)!;
   const flags = ["install", "--quiet", "--no-compile", "--target"];
-  const packages = await install(`python-3.13-${django}`, async (into) =>
-    run(await prepare(), ["-m", "pip", "--python", python, ...flags, into, django, "typing-extensions", ...pinned]),
+  // A Python from conda-forge no longer finds its own time zones after it has been moved into the cache.
+  const wanted = [django, "typing-extensions", "tzdata", ...pinned];
+  const packages = await install(`django-${hash("sha256", wanted.join()).slice(0, 12)}`, async (into) =>
+    run(await prepare(), ["-m", "pip", "--python", python, ...flags, into, ...wanted]),
   );
   const env: NodeJS.ProcessEnv = { ...environment(), ...smallFilesEnv, DATABASE_URL, TASKS_FRAMEWORK: "django.tasks" };
   env.PYTHONPATH += delimiter + packages;
