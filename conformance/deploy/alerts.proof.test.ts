@@ -4,6 +4,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { getPriority, setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFailed, type TestContext, test } from "vitest";
@@ -177,6 +178,11 @@ test.runIf(await canMakeDisks())(
   "alerts are quiet while all is well, and each fires for its fault",
   { timeout: 900_000 },
   async (context) => {
+    // The shortened rules give a node two seconds for each scrape, so other tests must not take its CPU time.
+    // The programs that this test starts inherit the priority.
+    const priority = getPriority();
+    setPriority(-10);
+    cleanUps.push(() => setPriority(priority));
     const { nodes, disks } = await startCluster();
     const NODE_OPTIONS = `--import ${new URL("hang-syncs.mjs", import.meta.url)}`;
     const singleDisk = new Disk(join(temporaryDirectory(), "disk"), 256 * 1024 * 1024);

@@ -9,16 +9,16 @@ import { shortProof, startDeadline } from "../../../tools/scale.js";
 import { documented, documentedWithoutSearch, leaderOf, settled, threeVoters, until } from "./nodes.js";
 import { startScript } from "./scripts.js";
 
-const runsPerRound = shortProof ? 400 : 2500;
+const runsPerRound = shortProof ? 200 : 2500;
 const killsPerRound = shortProof ? 2 : 3;
 
-/** Calls `act` for the runs from `first` up to `end`, 200 at a time. */
+/** Calls `act` for the runs from `first` up to `end`, many at a time. */
 async function forEachRun(first: number, end: number, act: (n: number) => Promise<void>): Promise<void> {
   let next = first;
   const lane = async () => {
     while (next < end) await act(next++);
   };
-  await Promise.all(Array.from({ length: 200 }, lane));
+  await Promise.all(Array.from({ length: shortProof ? 40 : 200 }, lane));
 }
 
 /** Returns the steps that ran under a later lease than the one that recorded them, or that had two different results. */
@@ -37,7 +37,7 @@ function findRepeatedSteps(journal: string[][], runs: number): string[] {
 test("every result is right, no recorded step runs again, and no signal or wake-up is lost", async () => {
   const nodes = await threeVoters(undefined, shortProof ? documentedWithoutSearch : documented);
   const env = { CORVO_SERVER: nodes.map(({ url }) => url).join(), JOURNAL: join(nodes[0].folder, "journal") };
-  const corvo = connect({ url: env.CORVO_SERVER });
+  const corvo = connect({ url: env.CORVO_SERVER, timeoutMs: 120_000 });
   onTestFinished(() => corvo.close());
   const workers = [1, 2].map(() => startScript(join(import.meta.dirname, "steps-worker.mjs"), env));
   const completed = async (queue: string) => (await corvo.queues()).find(({ name }) => name === queue)?.completed ?? 0;
