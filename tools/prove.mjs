@@ -84,7 +84,8 @@ async function runPart(name, { short, seconds, seed, workers }, scalingFiles, in
   const deadline = AbortSignal.timeout((1800 + 2 * seconds) * 1000);
   try {
     const tests = selectTests(name, scalingFiles, short);
-    const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, script: parts[name].script })];
+    const script = parts[name].script ?? (short ? undefined : parts[name].longScript);
+    const args = ["tools/proofs/run-part.mjs", JSON.stringify({ tests, script })];
     const env = {
       CORVO_PROVE_SECONDS: String(short ? seconds : secondsPerFile(tests, seconds, workers)),
       CORVO_PROVE_SHORT: short ? "1" : "",

@@ -2,6 +2,7 @@
 // last part gets all the others. A part can also have these fields:
 //
 //   script         a check outside Vitest, which runs after the part's files
+//   longScript     the same, but too expensive for a short proof
 //   secondsMin     a lower bound for --seconds; such a part has no short form
 //   wholeInShort   files that a short proof runs completely, in addition to the tests that selection.mjs finds
 export const parts = {
@@ -54,7 +55,7 @@ export const parts = {
   raft: {
     about: "consensus, scenarios on real clusters, and the test suite of etcd's Raft",
     files: /^(packages\/(raft|replica)|server\/src\/cluster|conformance\/(test\/cluster|deploy))\//,
-    script: "packages/raft/core/run-upstream.mjs",
+    longScript: "packages/raft/core/run-upstream.mjs",
   },
   storage: {
     about: "the log, the archive, the search index, backups, and full and failing disks",
