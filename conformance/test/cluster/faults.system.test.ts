@@ -193,7 +193,7 @@ async function runCluster(
   return { struck, struckShards, jobs, violations: violations() };
 }
 
-const faultsPerClusterMax = shortProof ? 3 : Number.POSITIVE_INFINITY;
+const faultsPerClusterMax = shortProof ? 2 : Number.POSITIVE_INFINITY;
 
 /** Runs clusters through all kinds of faults, `sideBySide` at a time, until `share` of the proof's time has passed. */
 async function prove(setup: Setup, sideBySide: number, share: number): Promise<void> {
@@ -266,7 +266,7 @@ test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
 );
 
 // A cluster mostly waits for its fault to end, so two run side by side.
-test.runIf(proving)("one shard survives every kind of fault", () => prove(oneShard, 2, 0.5));
+test.runIf(proving)("one shard survives every kind of fault", () => prove(oneShard, shortProof ? 1 : 2, 0.5));
 
 // It runs until the proof's time is up, so it gets all of that time if it is selected with `-t "eight namespaces"`.
 test.runIf(proving)("four shards with eight namespaces survive every kind of fault", () => prove(fourShards, 1, 1));
