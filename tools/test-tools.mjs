@@ -2,7 +2,7 @@
 // install or build the same thing at once. A tool that only a few files need is installed by those files (see
 // conformance/deploy/programs.ts).
 import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
-import { prepare as preparePython } from "../sdks/python/environment.mjs";
+import { prepare as preparePython, prepareRuntime as preparePythonRuntime } from "../sdks/python/environment.mjs";
 import { prepareNode20 } from "../sdks/typescript/node20.mjs";
 import { findBrowser } from "./browser.mjs";
 import { allFinished, step } from "./lib.mjs";
@@ -13,7 +13,7 @@ export function prepareSdks() {
   requirePython("Testing Corvo");
   requireGo();
   return allFinished([
-    step("install the packages of the Python SDK", preparePython),
+    step("install the packages of the Python SDK", preparePythonRuntime),
     step("build the driver of the Go SDK", prepareGoDriver),
   ]);
 }
@@ -21,7 +21,7 @@ export function prepareSdks() {
 /** Prepares the system tests and the proofs. If Chromium is missing, installing it needs Debian, and root or sudo. */
 export function prepareSystemTools({ browser = true } = {}) {
   return allFinished([
-    prepareSdks(),
+    prepareSdks().then(() => step("install the Python packages of the system tests", preparePython)),
     step("install Node 20 for the tests of the TypeScript SDK", prepareNode20),
     browser && step("find or install Chromium", findBrowser),
   ]);

@@ -2,6 +2,7 @@
 // runs the unit tests and the smoke tests.
 import { allFinished, ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
+import { describeOldestProof } from "./proof-records.mjs";
 import { checkCoreHashes } from "./raft-core.mjs";
 import { prepareSdks } from "./test-tools.mjs";
 import { listTestFiles, runTestFiles, tierOf } from "./testing/tiers.mjs";
@@ -39,6 +40,7 @@ main(
     const files = selectFiles(filters);
     await allFinished([prepareSdks(), buildAndCheck()]);
     await step("run the unit tests and the smoke tests", () => runTestFiles(files));
+    console.log(describeOldestProof());
   },
   { help, options: {}, allowPositionals: true },
 );

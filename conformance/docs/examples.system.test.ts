@@ -4,7 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, type RunnerTestCase, test } from "vitest";
 import { readFlags } from "../../packages/cli/src/commands/server.js";
-import { environment as pythonEnvironment, folder as pythonFolder } from "../../sdks/python/environment.mjs";
+import {
+  prepare as preparePython,
+  environment as pythonEnvironment,
+  folder as pythonFolder,
+} from "../../sdks/python/environment.mjs";
 import { serverFlags } from "../../server/src/index.js";
 import { serveInRealTime } from "../../server/test/harness.js";
 import { installCorvo } from "../corvo-command.js";
@@ -24,6 +28,9 @@ import { Terminal } from "./terminal.js";
 mkdirSync(`${root}conformance/dist`, { recursive: true });
 const folder = mkdtempSync(`${root}conformance/dist/docs-`);
 beforeAll(() => installCorvo(join(folder, "corvo")));
+beforeAll(async () => {
+  await preparePython();
+});
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const pages = allPages();

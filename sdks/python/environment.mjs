@@ -20,20 +20,44 @@ export const wheels = join(folder, "wheels");
  */
 export const bytecodeCache = { PYTHONPYCACHEPREFIX: join(folder, "pycache"), PYTHONDONTWRITEBYTECODE: "" };
 
-/** The path of its Python. Rejects if Python is missing or a package cannot be installed. */
-export async function prepare() {
-  const python = join(folder, "bin", "python");
-  const requirements = join(here, "requirements.txt");
+const python = join(folder, "bin", "python");
+const requirements = join(here, "requirements.txt");
+const dependencies = ["h2", "protobuf", "googleapis-common-protos", "typing-extensions"];
+const pip = (...words) =>
+  exec(python, ["-m", "pip", ...words, "-c", requirements, "--quiet", "--disable-pip-version-check"], {
+    env: { ...process.env, ...bytecodeCache },
+  });
+
+/** Runs `install`, unless it has already succeeded for the present content of requirements.txt. */
+async function once(name, install) {
   const wanted = createHash("sha256").update(readFileSync(requirements)).digest("hex");
-  const stamp = join(folder, "requirements.sha256");
-  if (existsSync(stamp) && readFileSync(stamp, "utf8") === wanted) return python;
-  rmSync(folder, { recursive: true, force: true });
-  await exec("python3", ["-m", "venv", folder]);
-  const pip = (...words) => exec(python, ["-m", "pip", ...words, "--quiet", "--disable-pip-version-check"]);
-  await pip("install", "--no-compile", "-r", requirements);
-  const names = ["h2", "protobuf", "googleapis-common-protos", "typing-extensions"];
-  await pip("download", "-c", requirements, "-d", wheels, ...names);
+  const stamp = join(folder, `${name}.sha256`);
+  if (existsSync(stamp) && readFileSync(stamp, "utf8") === wanted) return;
+  await install();
   writeFileSync(stamp, wanted);
+}
+
+/** Installs only the SDK's own dependencies, which is all that the smoke tests need. Returns the path of Python. */
+export async function prepareRuntime() {
+  await once("dependencies", async () => {
+    rmSync(folder, { recursive: true, force: true });
+    await exec("python3", ["-m", "venv", folder]).catch((cause) => {
+      throw new Error(`The tests need Python with the modules venv and pip.\n${cause.stdout}${cause.stderr}`, {
+        cause,
+      });
+    });
+    await pip("install", "--no-compile", ...dependencies);
+  });
+  return python;
+}
+
+/** Also installs the frameworks and tools that the system tests use. Returns the path of Python. */
+export async function prepare() {
+  await prepareRuntime();
+  await once("requirements", async () => {
+    await pip("install", "--no-compile", "-r", requirements);
+    await pip("download", "-d", wheels, ...dependencies);
+  });
   return python;
 }
 

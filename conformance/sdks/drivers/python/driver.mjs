@@ -1,7 +1,7 @@
 import { cpSync } from "node:fs";
 import { delimiter, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bytecodeCache, environment, prepare as python, here as sdk } from "../../../../sdks/python/environment.mjs";
+import { bytecodeCache, environment, prepareRuntime, here as sdk } from "../../../../sdks/python/environment.mjs";
 
 /** See ../../DRIVER.md. */
 export async function prepare(patch) {
@@ -12,7 +12,7 @@ export async function prepare(patch) {
     env.PYTHONPATH = patchedCopy(patch) + delimiter + PYTHONPATH;
     env.PYTHONDONTWRITEBYTECODE = "1"; // the cache would keep it after the copy is gone
   }
-  return { command: await python(), args: [program], env };
+  return { command: await prepareRuntime(), args: [program], env };
 }
 
 function patchedCopy({ original, patched, folder }) {
