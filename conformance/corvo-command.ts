@@ -1,5 +1,5 @@
 // The guides and the documentation call `corvo` some hundred times from a shell, and each start of Node costs 0.2 s, or
-// 2 s for a server. In `npm test`, `corvo` is therefore a script that sends its arguments to the test's own process,
+// 2 s for a server. In an ordinary run, `corvo` is therefore a script that sends its arguments to the test's own process,
 // which runs the command there. In a proof, the script runs the real program.
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
@@ -17,13 +17,13 @@ import { proving } from "../tools/scale.js";
 
 const realCorvo = [process.execPath, ...corvoArgs].map(quote).join(" ");
 
-/** With these environment variables, the script runs the real program in `npm test` too. */
+/** With these environment variables, the script runs the real program in an ordinary run too. */
 export const asRealProcess = { REAL_PROCESS: "1" };
 
 /** Starting the threads of the search index takes half of the CPU time of a server that lives for one line. */
 export const withoutSearchIndex = { "sqlite-mirror": "false" };
 
-/** The number of jobs of every `corvo bench` in `npm test`, whatever its flags say. */
+/** The number of jobs of every `corvo bench` in an ordinary run, whatever its flags say. */
 export const benchJobsInTest = 100;
 
 /** Writes the `corvo` script to this path. It works until the end of the test file. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Runs connectrpc's conformance suite in server mode.
 //   node tools/conformance-connect.mjs [--lane fast|slow|both] [--slice] [-- further flags of the runner]
-// fast: the native path, slow: connect-node. --slice: a selection of cases for `npm test`. Needs Go for
+// fast: the native path, slow: connect-node. --slice: a selection of cases for an ordinary run. Needs Go for
 // the runner, which is stored in node_modules/.cache.
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, renameSync } from "node:fs";

@@ -5,7 +5,7 @@
 //
 // CORVO_SEED=N runs only that seed, to reproduce a failure. CORVO_FROM_SEED=N sets the first new seed of a proof.
 
-/** How long each repeated check of a proof runs, in seconds. It is 0 in `npm test`. */
+/** How long each repeated check of a proof runs, in seconds. It is 0 in an ordinary run. */
 export const proofSeconds = integerVariable("CORVO_PROVE_SECONDS") ?? 0;
 
 /** Whether this run is a proof. */
@@ -31,13 +31,13 @@ export function scaled<T>(inTest: T, inProof: T, inShortProof: T = inProof): T {
   return proving ? inProof : inTest;
 }
 
-/** Returns the seed of a check that runs once: `fixed` in `npm test`, and a new one in a proof. */
+/** Returns the seed of a check that runs once: `fixed` in an ordinary run, and a new one in a proof. */
 export function seedOr(fixed: number): number {
   return requestedSeed ?? scaled(fixed, firstProofSeed);
 }
 
 /**
- * Yields the seeds of a repeated check. `npm test` gets the `fixed` seeds, which include every seed that has ever found
+ * Yields the seeds of a repeated check. An ordinary run gets the `fixed` seeds, which include every seed that has ever found
  * a bug. A proof gets those too, and then new seeds until `share` (0 to 1) of its time has passed. A short proof
  * gets exactly one more seed.
  */

@@ -42,7 +42,7 @@ export async function forEachSeed(
 }
 
 /**
- * Shows that a check can fail, by running it on code with a planted bug. `npm test` tries only the seed that is
+ * Shows that a check can fail, by running it on code with a planted bug. An ordinary run tries only the seed that is
  * recorded to find the bug. A proof searches from a new seed on, and prints the first one that finds it.
  */
 export async function expectPlantedBugFound(

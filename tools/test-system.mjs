@@ -32,7 +32,7 @@ const areas = {
 const help = `Runs the tests that need a browser, a proxy, a database, packaging, many processes or much CPU time.
 It installs and starts what they need. CONTRIBUTING.md lists those tools, some of which need Debian or root.
 
-Usage: npm run test:system -- [areas] [flags]
+Usage: npm run test:system -- [areas or paths] [flags]
 
 Areas (all of them by default):
 ${Object.entries(areas)
@@ -46,20 +46,26 @@ Flags:
 Examples:
   npm run test:system
   npm run test:system -- python docs
+  npm run test:system -- packages/simulator
   npx vitest run server/test/tls.system.test.ts      runs one file, without building first
 `;
 
 const names = Object.keys(areas);
 const areaOf = (file) => names.find((name) => areas[name].files.test(file));
+const selects = (word, file) => (word.includes("/") ? file.startsWith(word) : areaOf(file) === word);
 
 main(
   async ({ list }, named) => {
-    const unknown = named.find((name) => !names.includes(name));
-    if (unknown !== undefined) throw new Error(`There is no area "${unknown}". Choose from ${names.join(", ")}.`);
-    const chosen = named.length > 0 ? named : names;
-    const files = listTestFiles().filter((file) => tierOf(file) === "system" && chosen.includes(areaOf(file)));
+    const all = listTestFiles().filter((file) => tierOf(file) === "system");
+    const unknown = named.find((word) => !all.some((file) => selects(word, file)));
+    if (unknown !== undefined)
+      throw new Error(`"${unknown}" selects no system test. Give a path, or one of these areas: ${names.join(", ")}.`);
+    const files = all.filter((file) => named.length === 0 || named.some((word) => selects(word, file)));
     if (list) return console.log(files.join("\n"));
-    await allFinished([prepareSystemTools({ browser: chosen.some((name) => areas[name].browser) }), ensureBuilt()]);
+    await allFinished([
+      prepareSystemTools({ browser: files.some((file) => areas[areaOf(file)].browser) }),
+      ensureBuilt(),
+    ]);
     await step("run the system tests", () => runTestFiles(files));
   },
   { help, options: { list: { type: "boolean" } }, allowPositionals: true },

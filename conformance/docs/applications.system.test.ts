@@ -98,7 +98,7 @@ test("the Express application works as its guide says, and all TypeScript exampl
   await terminal.expectOtherJobsHidden("/invoices");
 });
 
-/** Serves the route handlers without Next.js, whose installation and build are too slow for `npm test`. */
+/** Serves the route handlers without Next.js, whose installation and build are too slow for an ordinary run. */
 const routeServer = `
 import { createServer } from "node:http";
 import { POST } from "./app/api/subscriptions/route.ts";

@@ -23,7 +23,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
   const run = async (from: number, amount: Amount): Promise<Fuzzed> => {
     // With CORVO_SEED, only that connection is played, repeatedly, because its effect can depend on timing.
     const fuzzed = await fuzz(server.port, key, requestedSeed ?? from, amount, requestedSeed !== undefined);
-    const again = `one of these connections: ${fuzzed.last.map((seed) => `CORVO_SEED=${seed}`).join(" ")}\nagain: CORVO_SEED=N npx vitest run conformance/frames`;
+    const again = `one of these connections: ${fuzzed.last.map((seed) => `CORVO_SEED=${seed}`).join(" ")}\nagain: CORVO_SEED=N npx vitest run conformance/frames/frames`;
     expect(server.gone, `the server ended: ${server.lines.slice(-45).join("\n")}\n${again}`).toBe(false);
     return fuzzed;
   };

@@ -6,7 +6,8 @@ import { expect } from "vitest";
 import { proving } from "../../tools/scale.js";
 import type { Reader } from "./reader.js";
 
-export const pprofNote = "`npm test` decodes the profile with a library, and only `npm run prove` uses `go tool pprof`";
+export const pprofNote =
+  "an ordinary run decodes the profile with a library, and only `npm run prove` uses `go tool pprof`";
 
 /** Checks that a file is a pprof profile. Go compiles `go tool pprof` at its first use, which takes minutes. */
 export async function expectProfile(reader: Reader, file: string): Promise<void> {

@@ -1,5 +1,5 @@
 // Types the lines of the guides as a reader would: in a shell, in a directory that looks like a fresh checkout. In
-// `npm test`, most servers and commands run in the test's own process. In a proof, all of them are real processes.
+// an ordinary run, most servers and commands run in the test's own process. In a proof, all of them are real processes.
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -75,7 +75,7 @@ export class Reader {
     const bin = join(reader.folder, "bin");
     mkdirSync(bin);
     await installCorvo(join(bin, "corvo"));
-    // `npm test` has just built everything, and another build would replace files that other tests are running.
+    // The test command has just built everything, and another build would replace files that other tests are running.
     if (!proving) writeFileSync(join(bin, "npm"), '#!/bin/sh\n[ "$*" = "run build" ]\n', { mode: 0o755 });
     reader.path = [bin, await jqFolder(), process.env.PATH].filter(Boolean).join(":");
     reader.main = await reader.share("main", () => reader.serve(line, { realTime, search: true }));
@@ -118,7 +118,7 @@ export class Reader {
   }
 
   /**
-   * Starts a server with a line of a guide. It stops when the line ends. In `npm test` it runs in this process, and its
+   * Starts a server with a line of a guide. It stops when the line ends. In an ordinary run it runs in this process, and its
    * clock stands still unless it has `realTime`, which the nodes of a cluster need for their heartbeats. It
    * has a search index only with `search`.
    */

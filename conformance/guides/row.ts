@@ -32,5 +32,5 @@ export const ours = (ours: string, text: string, says: string, check: Check): Gu
   ours,
 });
 
-/** Marks lines whose check does less than the guide describes, at least in `npm test`. */
+/** Marks lines whose check does less than the guide describes, at least in an ordinary run. */
 export const noted = (note: string, ...lines: GuideLine[]): GuideLine[] => lines.map((line) => ({ ...line, note }));

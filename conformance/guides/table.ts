@@ -9,7 +9,7 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   const text = [
     "# What the users' guides promise",
     "",
-    "The tests in `conformance/guides` check every line of the four guides (usage, first release plan, runbook, operating). `npm test` runs most",
+    "The tests in `conformance/guides` check every line of the four guides (usage, first release plan, runbook, operating). An ordinary run runs most",
     "commands and servers inside the test's process, where a server has a search index only if its line needs one. `npm run prove` runs them as",
     "real processes. Where a check does less than its line, the last column says so.",
     "To generate this file again, run `UPDATE_STATUS=1 npx vitest run conformance/guides/table.test.ts`.",

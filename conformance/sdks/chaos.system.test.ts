@@ -1,5 +1,5 @@
 // The SDKs add and do jobs side by side, directly and through real proxies, while nodes, networks, proxies, worker
-// processes and handlers fail. `npm test` uses only the TypeScript SDK, and a proof uses all. For half an hour of this:
+// processes and handlers fail. An ordinary run uses only the TypeScript SDK, and a proof uses all. For half an hour of this:
 //   CORVO_PROVE_SECONDS=1800 npx vitest run conformance/sdks/chaos -t "three nodes" --disableConsoleIntercept
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere, cleanUps } from "../../server/test/clean-up.js";

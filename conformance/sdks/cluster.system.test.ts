@@ -1,4 +1,4 @@
-// Plays the cases on three nodes. A proof plays all of them with every driver, on one shard and on four. `npm test` uses
+// Plays the cases on three nodes. A proof plays all of them with every driver, on one shard and on four. An ordinary run uses
 // one shard and a sample of the cases that need a cluster.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { scaled } from "../../tools/scale.js";

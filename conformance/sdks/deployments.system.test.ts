@@ -1,5 +1,5 @@
 // Plays the cases that start real proxies or driver processes of their own. A proof plays all of them with every SDK.
-// `npm test` plays a sample, and leaves out the cases that wait for a minute.
+// An ordinary run plays a sample, and leaves out the cases that wait for a minute.
 import { describe, expect, test } from "vitest";
 import { scaled } from "../../tools/scale.js";
 import { readPage } from "../docs/pages.js";

@@ -1,5 +1,5 @@
 // Plays the cases on a single server. A proof plays all of them with every driver, both in `default` on one shard and in
-// another namespace on four shards. `npm test` plays all of them with the TypeScript SDK on Node 20 and four shards, and
+// another namespace on four shards. An ordinary run plays all of them with the TypeScript SDK on Node 20 and four shards, and
 // a fixed sample with each other driver on one shard. A proof also plays them with each SDK over HTTP/1.1. The cases with
 // proxies and processes of their own are in `deployments.system.test.ts`.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	servertest.Main(m)
 }
 
-// scaled chooses between the value for npm test and the value for npm run prove, as tools/scale.ts does.
+// scaled chooses between the value for an ordinary run and the value for npm run prove, as tools/scale.ts does.
 func scaled[T any](inTest, inProof T) T {
 	if seconds := os.Getenv("CORVO_PROVE_SECONDS"); seconds != "" && seconds != "0" {
 		return inProof

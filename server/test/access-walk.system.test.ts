@@ -21,7 +21,7 @@ import { layouts } from "./tenant-layouts.js";
 
 /**
  * Calls every method with every role, from its own namespace and from others. The methods come from the protos, so new
- * ones are tested automatically. In `npm test` the protocols take turns; a proof makes each call over all of them, and
+ * ones are tested automatically. In an ordinary run the protocols take turns; a proof makes each call over all of them, and
  * repeats the walk with four shards.
  */
 const password = "the password of the walk";

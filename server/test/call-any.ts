@@ -26,7 +26,7 @@ function transportsOf({ method }: Access): TransportName[] {
   return method.methodKind === "bidi_streaming" ? ["connect", "grpc"] : ["connect", "grpc", "grpc-web"];
 }
 
-/** The transports over which a walk calls a method: in `npm test` they take turns, and a proof uses all. */
+/** The transports over which a walk calls a method: in an ordinary run they take turns, and a proof uses all. */
 export function walkedTransports(access: Access, turn: number): TransportName[] {
   const all = transportsOf(access);
   return scaled([all[turn % all.length]], all);

@@ -116,7 +116,7 @@ class Tenant {
 }
 
 const withDefault = ["default", "acme"];
-/** The credential, how to set it up, the layout, both tenants, and those of them that call in `npm test`. */
+/** The credential, how to set it up, the layout, both tenants, and those of them that call in an ordinary run. */
 type Case = [string, typeof withKeys, Layout, string[], string[]];
 
 describe.each<Case>([

@@ -71,7 +71,7 @@ describe("a server with four shards", () => {
     backup = await backupOf(source);
   });
 
-  // A restore writes a log of the default size for each shard, which is too slow to do three times in `npm test`.
+  // A restore writes a log of the default size for each shard, which is too slow to do three times in an ordinary run.
   test.runIf(proving)("is restored into a directory, with each namespace in its shard", async () => {
     const [file, dir] = [asFile(backup), temporaryDirectory()];
     const examined = await examineBackupFile(file);

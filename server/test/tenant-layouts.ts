@@ -54,5 +54,5 @@ export const together = fourShards("with tenants that share shard 3", {
 
 export const allLayouts = [oneShard, apart, together];
 
-/** The layouts for tests that take too long to run three times in `npm test`. */
+/** The layouts for tests that take too long to run three times in an ordinary run. */
 export const layouts = scaled([oneShard], allLayouts);

@@ -13,9 +13,9 @@ const reports = (reader: Reader): string[] => {
 };
 
 const oneStore = scaled({ STORES: "segments" }, {});
-const fewJobs = `${benchJobsInTest} jobs in \`npm test\``;
+const fewJobs = `${benchJobsInTest} jobs in an ordinary run`;
 
-/** A line that measures. `corvo bench` gets few jobs in `npm test`, and those of the line in a proof. */
+/** A line that measures. `corvo bench` gets few jobs in an ordinary run, and those of the line in a proof. */
 const benchLine = (text: string, says: string, check: Check, note = fewJobs): GuideLine => ({
   text,
   says,
@@ -37,7 +37,7 @@ const measures =
     for (const name of names) expect(reports(reader)).toContainEqual(expect.stringMatching(name));
   };
 
-/** A long series of loads. In `npm test`, `sed` ends the script by closing its output after the first result. */
+/** A long series of loads. In an ordinary run, `sed` ends the script by closing its output after the first result. */
 function series(text: string, says: string, loads: number, firstReport: RegExp): GuideLine {
   const check: Check = async (reader) => {
     const out = await reader.type(proving ? text : `set +o pipefail; ${text} | sed '/ops.sec/q'`);

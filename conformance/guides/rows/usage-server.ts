@@ -13,7 +13,7 @@ import { type Check, type GuideLine, type GuideSection, line, noted, ours } from
 /** The line that starts the server for all other lines. */
 export const firstLine = "bin/corvo server --bootstrap --node-id node-1 --bind :8080 --data-dir data";
 
-export const buildNote = "only `npm run prove` builds again; `npm test` uses the build that it has just made";
+export const buildNote = "only `npm run prove` builds again; an ordinary run uses the build that it has just made";
 
 const isHealthy = async ({ rest }: Served): Promise<void> => {
   expect((await rest.get("/healthz")).json.status).toBe("ok");

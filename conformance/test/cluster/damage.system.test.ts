@@ -128,7 +128,7 @@ test("a node that crashes after it has applied its own replacement completes the
   expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });
 });
 
-// In `npm test`, the simulator covers other kinds of damage.
+// In an ordinary run, the simulator covers other kinds of damage.
 test.runIf(proving)("members with damaged data get those of the others, without a person", async () => {
   const nodes = await threeVoters();
   const [first, second, third] = nodes;

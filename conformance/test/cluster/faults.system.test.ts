@@ -1,4 +1,4 @@
-// Three real nodes serve clients while faults strike them one after another. `npm test` uses a few faults, and
+// Three real nodes serve clients while faults strike them one after another. An ordinary run uses a few faults, and
 // `npm run prove -- faults` uses all kinds, on one new cluster after another, until its time is up.
 import { type CorvoClient, connect } from "@corvo/sdk";
 import { connectWeb } from "@corvo/sdk/web";
@@ -256,7 +256,7 @@ test("the checks notice a job that appears in another namespace", async () => {
   expect(worker.faults).toContain(`J6: ${id} of owner appeared in worker`);
 });
 
-// In `npm test`, kill.smoke.test.ts plants the same loss on a single node.
+// In an ordinary run, kill.smoke.test.ts plants the same loss on a single node.
 test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
   "the checks notice lost jobs when all nodes get an old copy of their data (shards: $shards)",
   async (setup) => {

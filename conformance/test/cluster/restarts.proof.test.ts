@@ -1,4 +1,4 @@
-// Scenarios that each need a new cluster and many starts. `npm test` makes the same kinds of check more cheaply, in
+// Scenarios that each need a new cluster and many starts. An ordinary run makes the same kinds of check more cheaply, in
 // faults.system.test.ts, cluster.system.test.ts and the simulator.
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -25,7 +25,7 @@ test.each(scaled(["segments"], ["segments", "level"]))(
       server = await startProcess(dir, { ...flags, ...more });
     };
     await addBacklog(server.url);
-    // The small backlog of `npm test` is about as large as an idle process.
+    // The small backlog of an ordinary run is about as large as an idle process.
     if (proving) expect(residentBytes(server)).toBeLessThan(backlogBytes);
     await crash();
     if (!proving) return await drainBacklog(server.url);

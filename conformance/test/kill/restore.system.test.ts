@@ -77,7 +77,7 @@ test("a restore that dies leaves the old content or the new one, wherever that w
   await verified(dir);
 });
 
-// In `npm test`, server/test/restore.system.test.ts checks this with a smaller backup.
+// In an ordinary run, server/test/restore.system.test.ts checks this with a smaller backup.
 test.runIf(proving)("a restore over HTTP that nothing ends", async () => {
   const dir = temporaryDirectory();
   await living(dir, flags, async ({ port, lines }) => {

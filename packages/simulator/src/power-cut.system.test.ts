@@ -29,7 +29,7 @@ async function run(seed: number, calls: number, faults: Faults, more: Partial<Po
   }
 }
 
-/** Divides disk operations into groups. `npm test` tries one of each group, and none whose group is undefined. */
+/** Divides disk operations into groups. An ordinary run tries one of each group, and none whose group is undefined. */
 type Grouping = (operation: DiskOperation) => string | undefined;
 
 /** Groups by what an operation does and to which kind of file, such as "rename log/0.seg.tmp". */
@@ -40,7 +40,7 @@ const syncsByFile: Grouping = (operation) => (operation.kind === "sync" ? byKind
 
 /**
  * Runs the short program once for each of its disk operations, with faults from that operation on. A proof tries all
- * operations, and `npm test` the middle one of each group.
+ * operations, and an ordinary run the middle one of each group.
  */
 function atDiskOperations(grouping: Grouping, faultsAt: (change: number) => Faults): Promise<PowerCutReport[]> {
   return withSeed(seedOr(1), async (seed) => {

@@ -6,5 +6,5 @@ import os
 
 
 def scaled(in_test: int, in_proof: int) -> int:
-    """Chooses between the value for `npm test` and the value for `npm run prove`."""
+    """Chooses between the value for an ordinary run and the value for `npm run prove`."""
     return in_proof if int(os.environ.get("CORVO_PROVE_SECONDS") or 0) else in_test

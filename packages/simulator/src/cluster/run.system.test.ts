@@ -7,11 +7,11 @@ import { bugs, type Search } from "./bugs.js";
 import { ClusterRun } from "./run.js";
 
 /**
- * The remainders of a seed choose the number of first nodes and the speed of the disks. `npm test` has each number and
+ * The remainders of a seed choose the number of first nodes and the speed of the disks. An ordinary run has each number and
  * each speed, and a proof has all combinations.
  */
 const fixedSeeds = scaled([3, 4, 14], [1, 2, 3, 4, 8, 12], [3, 4, 14]);
-/** Clients with flow control make a run slower, so `npm test` adds them only to this run. */
+/** Clients with flow control make a run slower, so an ordinary run adds them only to this run. */
 const flowSeed = 3;
 
 let core: WebAssembly.Module;
