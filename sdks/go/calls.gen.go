@@ -806,7 +806,7 @@ type KeyOptions struct {
 	Key string
 
 	// Namespace is the namespace that the key belongs to. The default is your own namespace.
-	Namespace string
+	Namespace *string
 
 	// Role is the key's main role: `readonly` (the default), `worker`, `app`, `operator`, `admin`, or the name of a
 	// custom role. An unknown role grants no permissions until you create it. The server's first enabled key must
@@ -815,7 +815,7 @@ type KeyOptions struct {
 
 	// QueueScope limits the key to certain queues. Use comma-separated patterns in which `*` matches any text, for
 	// example `emails.*,reports`. By default the key may access all queues. The maximum length is 4,096 characters.
-	QueueScope string
+	QueueScope *string
 
 	// ExpiresAt is when the key expires. By default the key never expires.
 	ExpiresAt time.Time
@@ -832,9 +832,9 @@ func (g *Access) CreateKey(ctx context.Context, name string, o KeyOptions, optio
 	check, request := new(argumentCheck), new(corvov1.SetApiKeyRequest)
 	request.Name = name
 	request.Key = o.Key
-	request.Namespace = o.Namespace
+	request.Namespace = notEmptyText(check, "namespace", o.Namespace)
 	request.Role = o.Role
-	request.QueueScope = o.QueueScope
+	request.QueueScope = notEmptyText(check, "queue_scope", o.QueueScope)
 	request.ExpiresAt = timeText(o.ExpiresAt)
 	request.Enabled = Ptr(!o.Disabled)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.auth.SetApiKey, request, options...)
@@ -2510,19 +2510,18 @@ func decodeWaitReason(message *corvov1.ExplainReason) (value WaitReason) {
 // JobFilter holds conditions for selecting jobs. A job must meet all of the conditions that you set. Times are
 // compared to the millisecond.
 //
-// Go cannot tell an empty string or a nil slice from a field that you left out, so such a field matches every job.
-// Check values that come from the environment or from users before you pass them to [Search.Bulk]. A slice or map that
-// is empty but not nil is rejected with [InvalidArgument].
+// Set the pointer fields with [Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// slice or map that is empty but not nil is rejected with [InvalidArgument].
 type JobFilter struct {
 	// Queue matches jobs in this queue.
-	Queue string
+	Queue *string
 
 	// States matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`,
 	// `completed`, `dead` or `cancelled`.
 	States []JobState
 
 	// Priority matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`.
-	Priority Priority
+	Priority *Priority
 
 	// Tags matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in
 	// the name to match a nested field, as in `customer.id`.
@@ -2530,12 +2529,12 @@ type JobFilter struct {
 
 	// PayloadContains matches jobs whose payload contains this text. ASCII letters match in either case, and there
 	// are no wildcards. JSON escapes in the payload, such as `\u00f1`, match the characters that they stand for.
-	PayloadContains string
+	PayloadContains *string
 
 	// PayloadJQ matches jobs whose payload meets one jq-style condition, such as `.user.id == 42`. You can compare
 	// with `==`, `!=`, `<`, `<=`, `>` and `>=`, or use `.a | startswith("x")`, `.list | contains("x")` or `.list |
 	// length > 2`. Write `.list[0]` for an array element, and quote unusual field names, as in `."user-id"`.
-	PayloadJQ string
+	PayloadJQ *string
 
 	// CreatedAfter matches jobs that were enqueued after this time.
 	CreatedAfter time.Time
@@ -2574,48 +2573,48 @@ type JobFilter struct {
 	AttemptMax *int
 
 	// UniqueKey matches jobs with this unique key.
-	UniqueKey string
+	UniqueKey *string
 
 	// BatchID matches jobs in the batch with this ID.
-	BatchID string
+	BatchID *string
 
 	// WorkerID matches jobs that this worker is running, or was running when they were cancelled.
-	WorkerID string
+	WorkerID *string
 
 	// ParentID matches the children of the job with this ID.
-	ParentID string
+	ParentID *string
 
 	// ChainID matches jobs in the chain with this ID.
-	ChainID string
+	ChainID *string
 
 	// If true, matches only jobs that have failed at least once.
 	HasErrors bool
 
 	// ErrorContains matches jobs that have an error message containing this text. ASCII letters match in either
 	// case.
-	ErrorContains string
+	ErrorContains *string
 
 	// JobIDPrefix matches jobs whose ID starts with this text.
-	JobIDPrefix string
+	JobIDPrefix *string
 
 	// ErrorGroup matches jobs whose last error belongs to this error group. Get the group's ID from
 	// `Search.Errors`.
-	ErrorGroup string
+	ErrorGroup *string
 
 	// QueuePrefix matches jobs whose queue name starts with this text.
-	QueuePrefix string
+	QueuePrefix *string
 
 	// If true, matches only agent jobs.
 	Agent bool
 
 	// Group matches jobs in this flow control group.
-	Group string
+	Group *string
 
 	// Sequence matches jobs with this sequence key.
-	Sequence string
+	Sequence *string
 
 	// LimitName matches jobs that use the limit with this name.
-	LimitName string
+	LimitName *string
 
 	// LimitKey matches jobs that use this key of the limit `LimitName`, or of any limit if you do not name one. An
 	// empty key matches jobs that use the limit without a key.
@@ -2624,12 +2623,12 @@ type JobFilter struct {
 
 func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilter {
 	message := new(corvov1.SearchFilter)
-	message.Queue = value.Queue
+	message.Queue = notEmptyText(check, "queue", value.Queue)
 	message.State = mapList(checkedWords(check, "state", notEmptyList(check, "state", value.States), "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"), func(item JobState) string { return string(item) })
-	message.Priority = string(checkedWord(check, "priority", value.Priority, "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
+	message.Priority = string(checkedWord(check, "priority", notEmptyText(check, "priority", value.Priority), "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
 	message.Tags = notEmptyMap(check, "tags", value.Tags)
-	message.PayloadContains = value.PayloadContains
-	message.PayloadJq = value.PayloadJQ
+	message.PayloadContains = notEmptyText(check, "payload_contains", value.PayloadContains)
+	message.PayloadJq = notEmptyText(check, "payload_jq", value.PayloadJQ)
 	message.CreatedAfter = timestampOf(value.CreatedAfter)
 	message.CreatedBefore = timestampOf(value.CreatedBefore)
 	message.ScheduledAfter = timestampOf(value.ScheduledAfter)
@@ -2642,20 +2641,20 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.ExpireBefore = timestampOf(value.ExpireBefore)
 	message.AttemptMin = mapPointer(value.AttemptMin, func(item int) int32 { return check.int32("attempt_min", item) })
 	message.AttemptMax = mapPointer(value.AttemptMax, func(item int) int32 { return check.int32("attempt_max", item) })
-	message.UniqueKey = value.UniqueKey
-	message.BatchId = value.BatchID
-	message.WorkerId = value.WorkerID
-	message.ParentId = value.ParentID
-	message.ChainId = value.ChainID
+	message.UniqueKey = notEmptyText(check, "unique_key", value.UniqueKey)
+	message.BatchId = notEmptyText(check, "batch_id", value.BatchID)
+	message.WorkerId = notEmptyText(check, "worker_id", value.WorkerID)
+	message.ParentId = notEmptyText(check, "parent_id", value.ParentID)
+	message.ChainId = notEmptyText(check, "chain_id", value.ChainID)
 	message.HasErrors = value.HasErrors
-	message.ErrorContains = value.ErrorContains
-	message.JobIdPrefix = value.JobIDPrefix
-	message.ErrorGroup = value.ErrorGroup
-	message.QueuePrefix = value.QueuePrefix
+	message.ErrorContains = notEmptyText(check, "error_contains", value.ErrorContains)
+	message.JobIdPrefix = notEmptyText(check, "job_id_prefix", value.JobIDPrefix)
+	message.ErrorGroup = notEmptyText(check, "error_group", value.ErrorGroup)
+	message.QueuePrefix = notEmptyText(check, "queue_prefix", value.QueuePrefix)
 	message.Agent = value.Agent
-	message.Group = value.Group
-	message.Sequence = value.Sequence
-	message.LimitName = value.LimitName
+	message.Group = notEmptyText(check, "group", value.Group)
+	message.Sequence = notEmptyText(check, "sequence", value.Sequence)
+	message.LimitName = notEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
 	return message
 }

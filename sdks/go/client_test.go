@@ -56,7 +56,7 @@ func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
 			t.Errorf("%q: %#v", text, err)
 		}
 	}
-	for job, err := range client.Search.Jobs(within(t), corvo.JobFilter{Queue: queue}) {
+	for job, err := range client.Search.Jobs(within(t), corvo.JobFilter{Queue: corvo.Ptr(queue)}) {
 		t.Error(job, err)
 	}
 }
@@ -237,7 +237,7 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	}
 	added, err := client.EnqueueMany(ctx, jobs...)
 	must(t, err)
-	filter := corvo.JobFilter{Queue: queue, States: []corvo.JobState{corvo.StatePending}}
+	filter := corvo.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
 	seen := 0
 	for job, err := range caughtUp(t, client).Search.Jobs(ctx, filter) {
 		must(t, err)

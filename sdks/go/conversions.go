@@ -102,6 +102,17 @@ func checkedWords[Word ~string](check *argumentCheck, field string, words []Word
 
 const emptyCondition = "is empty, which would match everything; add a value, or leave the field nil"
 
+// notEmptyText rejects a restriction that is empty but not nil, and returns an empty string for nil.
+func notEmptyText[Text ~string](check *argumentCheck, field string, text *Text) Text {
+	if text == nil {
+		return ""
+	}
+	if *text == "" {
+		check.report(invalid(field, emptyCondition))
+	}
+	return *text
+}
+
 // notEmptyList rejects a condition that is empty but not nil, because the server would ignore the condition.
 func notEmptyList[T any](check *argumentCheck, field string, list []T) []T {
 	if list != nil && len(list) == 0 {

@@ -62,13 +62,13 @@ func TestPagesAndFulltext(t *testing.T) {
 		ids = append(ids, added.ID)
 	}
 	options := corvo.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
-	first, err := caughtUp(t, client).Search.Page(ctx, corvo.JobFilter{Queue: queue}, options)
+	first, err := caughtUp(t, client).Search.Page(ctx, corvo.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	must(t, err)
 	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
 		t.Errorf("%+v", first)
 	}
 	options.Cursor = first.Cursor
-	last, err := client.Search.Page(ctx, corvo.JobFilter{Queue: queue}, options)
+	last, err := client.Search.Page(ctx, corvo.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	if err != nil || len(last.Jobs) != 1 || last.Jobs[0].ID != ids[1] || last.Cursor != "" {
 		t.Errorf("%+v %v", last, err)
 	}

@@ -82,11 +82,11 @@ const (
 
 // BulkTarget selects the jobs of a bulk action: by their IDs, by the token of a preview, or by a filter.
 type BulkTarget struct {
-	// JobIDs takes precedence over Token, and Token takes precedence over Filter.
+	// JobIDs takes precedence over Token, and Token takes precedence over Filter. A slice that is empty but not nil
+	// selects no jobs.
 	JobIDs []string
 	Token  string
-	// Filter selects all matching jobs. It needs at least one condition. A field with an empty string is not a
-	// condition, so an empty Queue selects the jobs of every queue.
+	// Filter selects all matching jobs. It needs at least one condition.
 	Filter JobFilter
 	// ExpectedCount is a safety check: the call fails with [ScopeChanged] if a different number of jobs matches. Set
 	// it with [Ptr]. With 0, the call fails if any job matches. If it is nil, the number is not checked.
@@ -112,12 +112,16 @@ func (s *Search) Bulk(
 	ctx context.Context, action BulkAction, target BulkTarget, options ...CallOption,
 ) (BulkResult, error) {
 	request := &corvov1.BulkRequest{
-		Action: string(action), JobIds: target.JobIDs, Token: target.Token,
+		Action: string(action), JobIds: target.JobIDs,
 		MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
 		Unchanged: target.Unchanged, SpreadMs: milliseconds(target.Spread),
 	}
 	check := new(argumentCheck)
-	if len(target.JobIDs) == 0 && target.Token == "" {
+	switch {
+	case target.JobIDs != nil:
+	case target.Token != "":
+		request.Token = target.Token
+	default:
 		request.Filter = encodeJobFilter(check, target.Filter)
 	}
 	if target.Priority != "" {
@@ -143,7 +147,7 @@ func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest,
 			return err
 		}
 		count, request.Token, request.Filter = preview.Count, preview.Token, nil
-	} else if count == 0 {
+	} else if request.Token != "" {
 		return invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
 	}
 	if count == 0 {

@@ -132,11 +132,12 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 	client, queue := connect(t)
 	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
 	must(t, err)
-	search, filter, none := client.Search, corvo.JobFilter{Queue: queue}, corvo.Ptr[int64](0)
+	search, filter, none := client.Search, corvo.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]corvo.BulkTarget{
 		corvo.InvalidArgument: {
-			{Filter: corvo.JobFilter{Queue: queue, States: []corvo.JobState{}}},
-			{Filter: corvo.JobFilter{Queue: queue, Tags: map[string]string{}}},
+			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
+			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
+			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
 			{Filter: filter, ExpectedCount: corvo.Ptr[int64](-1)},
 		},
 		corvo.ScopeChanged: {{Filter: filter, ExpectedCount: none}, {JobIDs: []string{added.ID}, ExpectedCount: none}},
@@ -147,11 +148,23 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 			}
 		}
 	}
+	noIDs := corvo.BulkTarget{JobIDs: []string{}, Filter: filter}
+	if done, err := search.Bulk(within(t), corvo.BulkCancel, noIDs); err != nil || done.Affected != 0 {
+		t.Errorf("an empty list of IDs: %+v, %v", done, err)
+	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := corvo.BulkTarget{Filter: corvo.JobFilter{Queue: name}, ExpectedCount: &count}
+		target := corvo.BulkTarget{Filter: corvo.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
 		if done, err := search.Bulk(within(t), corvo.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}
+	}
+}
+
+func TestNoKeyIsCreatedWithAnEmptyRestriction(t *testing.T) {
+	client := connectTo(t, "http://127.0.0.1:1") // no server is there
+	for _, options := range []corvo.KeyOptions{{Namespace: corvo.Ptr("")}, {QueueScope: corvo.Ptr("")}} {
+		_, err := client.Access.CreateKey(within(t), "ada", options)
+		expectReason(t, err, corvo.InvalidArgument)
 	}
 }
 

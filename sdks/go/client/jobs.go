@@ -90,12 +90,20 @@ type SearchFilter struct {
 
 func (f SearchFilter) filter() corvo.JobFilter {
 	filter := corvo.JobFilter{
-		Queue: f.Queue, Priority: corvo.Priority(f.Priority), Tags: f.Tags, PayloadContains: f.PayloadContains,
+		Queue: nilIfEmpty(f.Queue), Priority: nilIfEmpty(corvo.Priority(f.Priority)), Tags: f.Tags,
+		PayloadContains: nilIfEmpty(f.PayloadContains),
 	}
 	for _, state := range f.State {
 		filter.States = append(filter.States, corvo.JobState(state))
 	}
 	return filter
+}
+
+func nilIfEmpty[Text ~string](text Text) *Text {
+	if text == "" {
+		return nil
+	}
+	return &text
 }
 
 // SearchResult is the result of [Client.Search].
@@ -107,6 +115,9 @@ type SearchResult struct {
 // Search returns the newest jobs that match.
 func (c *Client) Search(filter SearchFilter) (*SearchResult, error) {
 	return do(c, func(ctx context.Context) (*SearchResult, error) {
+		if len(filter.Tags) == 0 {
+			filter.Tags = nil // A search in Corvo 0.3 ignores an empty map.
+		}
 		limit := filter.Limit
 		if limit <= 0 {
 			limit = 50
@@ -211,6 +222,9 @@ func (c *Client) Bulk(request BulkRequest) (*BulkResult, error) {
 		}
 		if request.Filter != nil {
 			target.Filter = request.Filter.filter()
+			if len(request.JobIDs) == 0 {
+				target.JobIDs = nil // Corvo 0.3 uses the filter if there are no IDs.
+			}
 		}
 		done, err := c.c.Search.Bulk(ctx, corvo.BulkAction(request.Action), target)
 		return &BulkResult{done.Affected, done.TaskID}, err

@@ -15,9 +15,8 @@ const stubName = ({ name }) => name[0].toLowerCase() + name.slice(1, -"Service".
 const lowerFirst = (text) => text[0].toLowerCase() + text.slice(1);
 
 const emptyConditionsNote = `//
-// Go cannot tell an empty string or a nil slice from a field that you left out, so such a field matches every job.
-// Check values that come from the environment or from users before you pass them to [Search.Bulk]. A slice or map that
-// is empty but not nil is rejected with [InvalidArgument].`;
+// Set the pointer fields with [Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
+// slice or map that is empty but not nil is rejected with [InvalidArgument].`;
 
 export function goFiles(model) {
   const callName = ({ path }) => path.split(".").map(exported).join(".");
@@ -123,7 +122,13 @@ function itemType({ codec }, isInput) {
   return (isInput && codec.go[3]) || codec.go[0];
 }
 
+/** A string that must not be empty is a pointer, so that an unset variable differs from a field that was left out. */
+function isRestrictingText(value, isInput) {
+  return isInput && value.rejectsEmpty && value.shape === "scalar" && wireType(value) === "string";
+}
+
 function typeOf(value, isInput) {
+  if (isRestrictingText(value, isInput)) return `*${itemType(value, isInput)}`;
   const prefix = { list: "[]", map: "map[string]" }[value.shape] ?? (isPointer(value, isInput) ? "*" : "");
   return prefix + itemType(value, isInput);
 }
@@ -137,7 +142,9 @@ function wireType({ field }) {
 }
 
 function converted(value, isInput, given) {
-  const notEmpty = isInput && value.rejectsEmpty && { list: "notEmptyList", map: "notEmptyMap" }[value.shape];
+  const notEmpty = isRestrictingText(value, isInput)
+    ? "notEmptyText"
+    : isInput && value.rejectsEmpty && { list: "notEmptyList", map: "notEmptyMap" }[value.shape];
   const name = value.field && withoutUnit(value);
   const present = notEmpty ? `${notEmpty}(check, "${name}", ${given})` : given;
   // A list is checked as a whole, because gofmt would break a long function literal into several lines.
