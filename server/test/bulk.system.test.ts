@@ -156,7 +156,7 @@ describe("by filter", () => {
         [
           { queue: "", state: [], tags: {}, has_errors: false, created_after: null },
           "filter.queue",
-          'The field "filter.queue" is empty or false, so it would not restrict anything. Give it a value, or leave it out.',
+          'The field "filter.queue" is empty, zero or false, so it would not restrict anything. Give it a value, or leave it out.',
         ],
         [{ queu: queue }, "filter.queu", "invalid JSON: filter.queu is not a known field"],
         [{ queue, sate: ["dead"] }, "filter.sate", "invalid JSON: filter.sate is not a known field"],

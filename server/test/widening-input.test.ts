@@ -49,6 +49,35 @@ test("a misspelled field at any depth leaves a schedule set unchanged", async ()
   expect((await rest.get("schedules/nightly")).status).toBe(200);
 });
 
+test("only an explicit empty list empties a schedule set", async () => {
+  const declare = (body: object | string) => rest.call("PUT", "schedule-sets/reports", body);
+  await declare({ schedules: [{ name: "weekly", cron: "@weekly", job: { queue: "q" } }] });
+  for (const body of ["{}", "null", '{"schedules": null}', '{"schedules": [], "schedules": null}'])
+    for (const length of [0, 100_000])
+      expect(await declare(body.padEnd(length))).toMatchObject({ status: 400, json: { field: "schedules" } });
+  expect((await declare({ schedules: [] })).json.deleted).toBe(1);
+});
+
+test.each<[string, unknown]>([
+  ["job_ids", []],
+  ["token", ""],
+  ["expected_count", 0],
+])("a bulk action with %s: %j does not apply to its whole filter", async (field, value) => {
+  const id = await rest.add("kept");
+  const request = { action: "delete", [field]: value, filter: { queue: "kept" } };
+  expect(await rest.post("jobs/bulk", request)).toMatchObject({ status: 400, json: { field } });
+  expect(await rest.post("jobs/bulk", JSON.stringify(request).padEnd(100_000))).toMatchObject(rejection(field));
+  expect(await rpc("BulkService/Bulk", request)).toMatchObject(rejection(field));
+  expect(await stateOf(id)).toBe("pending");
+});
+
+test("as in Corvo 0.3, a bulk action may have null for the selection that it does not use", async () => {
+  await rest.add("old");
+  const cancel = async (more: object) => (await rest.post("jobs/bulk", { action: "cancel", ...more })).json.affected;
+  expect(await cancel({ job_ids: [], filter: null })).toBe(0);
+  expect(await cancel({ job_ids: null, filter: { queue: "old" } })).toBe(1);
+});
+
 test("a job stays held after an approval that says no, and after a dry run in the body of a DELETE", async () => {
   const id = await rest.add("held");
   await rest.post(`jobs/${id}/hold`);
@@ -86,7 +115,14 @@ test.each([
   { tags: { "": "" } },
   { created_before: "" },
   { limit_key: "" },
-])("the blank condition %j deletes nothing", async (condition) => {
+  { state: ["daed"] },
+  { state: [null] },
+  { priority: "hihg" },
+  { tags: { customer: null } },
+  { created_before: "0001-01-01T00:00:00Z" },
+  { created_before: "1970-01-01T00:00:00Z" },
+  ...["batch_id", "parent_id", "chain_id", "job_id_prefix", "error_group"].map((name) => ({ [name]: "undefined" })),
+])("the blank or unknown condition %j deletes nothing", async (condition) => {
   const id = await rest.add("kept");
   await rest.post("jobs/bulk", { action: "delete", filter: { attempt_min: 0, ...condition } });
   expect(await stateOf(id)).toBe("pending");

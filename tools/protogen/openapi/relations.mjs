@@ -132,6 +132,10 @@ export const relations = {
     when("action", "change_priority", given("priority")),
     when("unchanged", true, given("token")),
     noEmptyCondition,
+    { properties: { expected_count: { not: { enum: [0, "0"] } } } },
+    implies(oneOf({ token: someText, filter: { type: "object" } }), {
+      properties: { job_ids: { not: { const: [] } } },
+    }),
     { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
   PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],

@@ -32,7 +32,8 @@ type BulkRequest struct {
 	// The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
 	// `reject`.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored.
+	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. An empty list cannot be
+	// combined with them.
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
 	// are rejected. To select every job, set `attempt_min` to 0.
@@ -48,7 +49,7 @@ type BulkRequest struct {
 	// the token has expired, the request fails with `SCOPE_CHANGED`.
 	Token string `protobuf:"bytes,100,opt,name=token,proto3" json:"token,omitempty"`
 	// The number of jobs that you expect to select. If the actual number differs, the request fails with `SCOPE_CHANGED`.
-	// By default the number is not checked.
+	// It cannot be 0. By default the number is not checked.
 	ExpectedCount int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3" json:"expected_count,omitempty"`
 	// Skips jobs that have changed state, started or finished since the preview, so that no job runs twice by accident.
 	// They are counted as `wrong_state`. This option requires `token`.
@@ -1374,16 +1375,16 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x91\x04\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\x04\n" +
 	"\vBulkRequest\x12!\n" +
-	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12\x17\n" +
-	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x129\n" +
+	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12.\n" +
+	"\ajob_ids\x18\x02 \x03(\tB\x15\x8a\xb5\x18\x11\xfa\x01\x05token\xfa\x01\x06filterR\x06jobIds\x129\n" +
 	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\t\x8a\xb5\x18\x05P\x01\xe8\x01\x01R\x06filter\x12+\n" +
 	"\rmove_to_queue\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vmoveToQueue\x12G\n" +
 	"\bpriority\x18\x05 \x01(\tB+\x8a\xb5\x18'`@\xb2\x02\"critical high normal 3 4 5 6 7 8 9R\bpriority\x12\x14\n" +
-	"\x05async\x18\x06 \x01(\bR\x05async\x12\x14\n" +
-	"\x05token\x18d \x01(\tR\x05token\x12%\n" +
-	"\x0eexpected_count\x18e \x01(\x03R\rexpectedCount\x12\x1c\n" +
+	"\x05async\x18\x06 \x01(\bR\x05async\x12\x1d\n" +
+	"\x05token\x18d \x01(\tB\a\x8a\xb5\x18\x03\xe8\x01\x01R\x05token\x12.\n" +
+	"\x0eexpected_count\x18e \x01(\x03B\a\x8a\xb5\x18\x03\xe8\x01\x01R\rexpectedCount\x12\x1c\n" +
 	"\tunchanged\x18f \x01(\bR\tunchanged\x127\n" +
 	"\tspread_ms\x18g \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94AR\bspreadMs\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12&\n" +

@@ -394,7 +394,7 @@ type DeclareSchedulesRequest struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// All schedules in the set, each with a different name. An empty list deletes the set's schedules. An existing
 	// schedule with one of these names joins the set, but the request fails if that schedule belongs to another set. The
-	// individual schedules cannot have `request_id` or `validate_only`.
+	// individual schedules cannot have `request_id` or `validate_only`. A REST request must contain this field.
 	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
 	// that declares the set only once.
@@ -1777,10 +1777,11 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x04name\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\"\n" +
 	"\breplaced\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\breplaced\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x85\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x88\x02\n" +
 	"\x17DeclareSchedulesRequest\x12\x1f\n" +
-	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12C\n" +
-	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\a\x8a\xb5\x18\x03h\xc8\x01R\tschedules\x12\x14\n" +
+	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12F\n" +
+	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\n" +
+	"\x8a\xb5\x18\x06h\xc8\x01\xf0\x01\x01R\tschedules\x12\x14\n" +
 	"\x05force\x18\x03 \x01(\bR\x05force\x12 \n" +
 	"\aversion\x18l \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\aversion\x12&\n" +
 	"\n" +

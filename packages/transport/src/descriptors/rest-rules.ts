@@ -52,6 +52,8 @@ export interface RestFieldRules {
   listKey: string;
   knownOnly: boolean;
   notEmpty: boolean;
+  restRequired: boolean;
+  overrides: readonly string[];
   freeText: boolean;
   restAlias: string;
   knownWords: string;
@@ -117,6 +119,8 @@ const noFieldRules: RestFieldRules = {
   listKey: "",
   knownOnly: false,
   notEmpty: false,
+  restRequired: false,
+  overrides: [],
   freeText: false,
   restAlias: "",
   knownWords: "",

@@ -36,7 +36,7 @@ export class LongJsonToProto extends JsonToProto {
   /** Adds the fields of a JSON body step by step, and returns the message. */
   *steps(plan: MessagePlan, bytes: Uint8Array): Generator<void, Uint8Array> {
     this.out.ensure(bytes.length); // A message is hardly ever longer than its JSON.
-    if (this.openBody(bytes)) {
+    if (this.openBody(plan, bytes)) {
       const base = this.open(plan);
       if (this.enter(0x7d)) {
         do {
@@ -50,7 +50,7 @@ export class LongJsonToProto extends JsonToProto {
       }
       this.seenTop = base;
     }
-    this.closeBody();
+    this.closeBody(plan);
     return this.take();
   }
 

@@ -2,7 +2,7 @@
 // `json-reader.ts` handle scalar values and tokens. It runs once per job, so it works on bytes.
 
 import { limits } from "@corvo/protocol";
-import { emptyFieldText } from "../json/known-fields.js";
+import { emptyFieldText, emptyListText } from "../json/known-fields.js";
 import { JsonValues } from "./decode-values.js";
 import { BodyError } from "./errors.js";
 import { fold, foldName, hashFolded, isFolded } from "./field-names.js";
@@ -51,12 +51,12 @@ export class JsonToProto extends JsonValues {
 
   /** Adds the fields of a JSON body. Throws a BodyError. */
   body(plan: MessagePlan, bytes: Uint8Array): void {
-    if (this.openBody(bytes)) this.message(plan);
-    this.closeBody();
+    if (this.openBody(plan, bytes)) this.message(plan);
+    this.closeBody(plan);
   }
 
   /** Starts reading a body. Returns false if the body is `null`, which has no fields. */
-  protected openBody(bytes: Uint8Array): boolean {
+  protected openBody(plan: MessagePlan, bytes: Uint8Array): boolean {
     this.buf = bytes;
     this.pos = 0;
     this.end = bytes.length;
@@ -70,6 +70,7 @@ export class JsonToProto extends JsonValues {
     if (c === 0x7b) return true;
     if (c === 0x6e) {
       this.word("null");
+      this.seenTop = this.open(plan);
       return false;
     }
     // For a long text it does not matter whether the rest is valid JSON.
@@ -79,9 +80,26 @@ export class JsonToProto extends JsonValues {
     throw new BodyError("invalid JSON: the body must be a JSON object", undefined);
   }
 
-  protected closeBody(): void {
+  protected closeBody(plan: MessagePlan): void {
     this.mustBeUtf8(this.pos);
     this.buf = empty;
+    // Only strict methods have such lists, and their error for a misspelled name is the more helpful one.
+    if (this.ignored?.hasUnknownName) return;
+    for (const list of plan.checkedLists) this.checkList(plan, list);
+  }
+
+  /** Enforces the options `rest_required` and `overrides`. The body's own fields come first in `seen`. */
+  private checkList(plan: MessagePlan, list: FieldPlan): void {
+    const isGiven = ({ index }: FieldPlan): boolean => this.seen[index * 2] >= 0;
+    const field = list.name;
+    if (list.restRequired && !isGiven(list))
+      throw new BodyError(`The field "${field}" is required. To remove all ${field}, send an empty list.`, undefined, {
+        field,
+        reason: "REQUIRED",
+      });
+    const isEmpty = isGiven(list) && this.seen[list.index * 2] === this.seen[list.index * 2 + 1];
+    const other = isEmpty && plan.fields.find((one) => list.overrides.includes(one.desc.name) && isGiven(one));
+    if (other) throw new BodyError(emptyListText(field, other.name), undefined, { field, reason: "INVALID_VALUE" });
   }
 
   /** Finds the field with this name, in any spelling, if requests may set it. */
@@ -170,10 +188,12 @@ export class JsonToProto extends JsonValues {
   /** Reads one value of the open message and stores its position. Removes an earlier value. */
   protected field(plan: MessagePlan, field: FieldPlan, base: number): void {
     const start = this.openField(plan, field, base);
-    if (this.buf[this.pos] === 0x6e && !field.keepNull) this.word("null");
+    const isAbsent = this.buf[this.pos] === 0x6e && !field.keepNull;
+    if (isAbsent) this.word("null");
     else if (field.repeated || field.kind === Kind.map) this.items(field);
     else this.single(field, field.tag, field.explicit);
     this.closeField(field, base, start);
+    if (isAbsent) this.seen[base + field.index * 2] = -1;
   }
 
   protected openField(plan: MessagePlan, field: FieldPlan, base: number): number {

@@ -90,6 +90,10 @@ export interface FieldPlan {
   readonly knownOnly: boolean;
   /** Whether an empty value is an error. For a message, this applies to each of its fields instead. */
   readonly notEmpty: boolean;
+  /** Whether a body must contain this list, even if it is empty. */
+  readonly restRequired: boolean;
+  /** The names of the fields that a body cannot have if this list is empty. */
+  readonly overrides: readonly string[];
   /** Whether invalid Unicode is replaced with U+FFFD instead of being rejected. */
   readonly freeText: boolean;
   /** If this is set, only these values have a meaning, and any other value is reported as ignored. */
@@ -112,6 +116,8 @@ export class MessagePlan {
   fields: FieldPlan[] = [];
   /** The fields that are not hidden, in the order of the output. */
   shown: FieldPlan[] = [];
+  /** The lists for which `[]` differs from an absent value. */
+  checkedLists: FieldPlan[] = [];
   /** The fields by number. */
   byNumber: (FieldPlan | undefined)[] = [];
   /** A hash table of the fields by folded name. Its size is a power of two. */
@@ -131,6 +137,7 @@ export class MessagePlan {
   fill(fields: FieldPlan[]): void {
     this.fields = fields;
     this.shown = fields.filter((f) => !f.hidden);
+    this.checkedLists = fields.filter((f) => f.restRequired || f.overrides.length > 0);
     this.byNumber = [];
     for (const f of fields) {
       if (f.number > 4096)
@@ -229,6 +236,8 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
     notEmpty: rules.notEmpty,
+    restRequired: rules.restRequired,
+    overrides: rules.overrides,
     freeText: rules.freeText,
     knownWords: rules.knownWords === "" ? undefined : rules.knownWords.split(" ").map((word) => Buffer.from(word)),
     zeroOut: Buffer.from(repeated ? "[]" : zeroText(kind, enumOf)),
@@ -275,6 +284,8 @@ function entryPart(
       listKey: undefined,
       knownOnly: false,
       notEmpty: false,
+      restRequired: false,
+      overrides: [],
       freeText: false,
       knownWords: undefined,
       key: undefined,

@@ -529,7 +529,12 @@ type FieldRules struct {
 	// or `null`. The server rejects these values in JSON and in a URL. Binary protobuf cannot express them, so the SDKs
 	// reject them before they encode a request. On a message field, the rule applies to each field of that message.
 	// An `optional` field may have its zero value, which differs from an absent one.
-	NotEmpty      bool `protobuf:"varint,29,opt,name=not_empty,json=notEmpty,proto3" json:"not_empty,omitempty"`
+	NotEmpty bool `protobuf:"varint,29,opt,name=not_empty,json=notEmpty,proto3" json:"not_empty,omitempty"`
+	// For a request's list whose empty value deletes data: a REST body must contain the list, even if it is `[]`.
+	RestRequired bool `protobuf:"varint,30,opt,name=rest_required,json=restRequired,proto3" json:"rest_required,omitempty"`
+	// For a request's list that takes precedence over other fields: their names. JSON cannot combine them with `[]`,
+	// because they would then apply instead of the list.
+	Overrides     []string `protobuf:"bytes,31,rep,name=overrides,proto3" json:"overrides,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -779,6 +784,20 @@ func (x *FieldRules) GetNotEmpty() bool {
 		return x.NotEmpty
 	}
 	return false
+}
+
+func (x *FieldRules) GetRestRequired() bool {
+	if x != nil {
+		return x.RestRequired
+	}
+	return false
+}
+
+func (x *FieldRules) GetOverrides() []string {
+	if x != nil {
+		return x.Overrides
+	}
+	return nil
 }
 
 // Options of one method. Except for the rules on unknown fields, they affect only REST.
@@ -1808,7 +1827,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xd8\a\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\x9b\b\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1848,7 +1867,9 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\vignore_case\x18\x1b \x01(\bR\n" +
 	"ignoreCase\x12$\n" +
 	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItems\x12\x1b\n" +
-	"\tnot_empty\x18\x1d \x01(\bR\bnotEmptyB\x06\n" +
+	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12#\n" +
+	"\rrest_required\x18\x1e \x01(\bR\frestRequired\x12\x1c\n" +
+	"\toverrides\x18\x1f \x03(\tR\toverridesB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
 	"\x06_above\"\xde\x03\n" +
