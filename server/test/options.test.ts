@@ -271,6 +271,32 @@ describe("a wrong value is named with its flag", () => {
   });
 });
 
+describe("empty values", () => {
+  it.each(["admin-password", "insecure-open", "data-dir", "join", "tls-cert", "tls-client-ca", "oidc-issuer-url"])(
+    "%s cannot be empty in a flag, a variable or the file",
+    (name) => {
+      const variable = environmentName(serverFlags.find((flag) => flag.name === name)!);
+      const error = `--${name}: must not be empty`;
+      expect(complaint({ [name]: "" })).toContain(error);
+      expect(complaint({ [name]: " " })).toContain(`--${name}`);
+      expect(complaint({}, { [variable]: "" })).toContain(`(from ${variable})`);
+      expect(complaint({ config: file("blank.yaml", `${name}: ""`) })).toContain(error);
+    },
+  );
+
+  it("the file's name cannot be empty", () => {
+    expect(complaint({ config: "" })).toContain("--config: must not be empty");
+    expect(complaint({}, { CORVO_CONFIG: "" })).toContain("CORVO_CONFIG");
+  });
+
+  it("the harmless empty values of Corvo 0.3 are accepted", () => {
+    const names =
+      "admin-password join discover discover-dns-name raft-advertise otel-endpoint oidc-issuer-url oidc-client-id license-key";
+    const given = Object.fromEntries(names.split(" ").map((name) => [name, ""]));
+    expect(resolve({ ...given, bootstrap: "true" }, { CORVO_ADMIN_PASSWORD: "p" }).adminPassword).toBe("p");
+  });
+});
+
 describe("where a value comes from", () => {
   it("flag before environment before file before default", () => {
     const config = file("order.yaml", "node-id: from-file\nlog_level: warn\nmax-connections: 5\n");
@@ -338,6 +364,7 @@ describe("where a value comes from", () => {
     };
     for (const flag of serverFlags) {
       const value = special[flag.name] ?? flag.oneOf?.[0] ?? (flag.max === 1 ? "1" : values[flag.kind]);
+      if (value === "") continue;
       const given = resolve({ [flag.name]: value });
       expect(resolve({}, { [environmentName(flag)]: value })).toEqual(given);
       expect(resolve({ config: file("one.yaml", `${flag.name}: ${JSON.stringify(value)}\n`) })).toEqual(given);

@@ -195,7 +195,7 @@ describe("a session", () => {
     const [old, fresh] = ["a", "b"].map((digit) => digit.repeat(64));
     const startWith = async (keys: string): Promise<void> => {
       await server.stop();
-      server = await serve({ ...withoutSearch, "admin-password": "secret", "cluster-key": keys }, dir);
+      server = await serve({ ...withoutSearch, "admin-password": "secret", ...(keys && { "cluster-key": keys }) }, dir);
     };
     const ofFile = await signIn("secret");
     await startWith(`${fresh},${old}`);

@@ -356,13 +356,13 @@ it("an operator cannot draw people of other namespaces into its own", async () =
   expect(await whoIs({ ...token, "x-corvo-namespace": "default" })).toMatchObject({ role: "worker" });
   await server.rest.post("settings/sso", {}, admin);
 
-  const other = await serve({ ...flags, "oidc-group-roles": "", "oidc-default-role": "worker@acme" });
+  const other = await serve({ ...flags, "oidc-group-roles": "{}", "oidc-default-role": "worker@acme" });
   expect(await map(other, { all: "worker" })).toBe(403);
   await other.stop();
 });
 
 it.each(["admin", "operator@acme"])("an operator cannot get the default role %s by leaving a group", async (role) => {
-  const other = await serve({ ...flags, "oidc-group-roles": "", "oidc-default-role": role });
+  const other = await serve({ ...flags, "oidc-group-roles": "{}", "oidc-default-role": role });
   await other.rest.post("settings/sso", { group_role_mappings: { contractors: ["operator@default"] } }, admin);
   const eve = bearer(await provider.token("eve", { groups: ["contractors"] }));
   const map = async (contractors: string[]): Promise<number> =>

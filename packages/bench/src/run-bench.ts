@@ -79,6 +79,9 @@ export async function runBench(argv: readonly string[], output = processOutput):
   }
 }
 
+/** In Corvo 0.3, these flags are empty by default. */
+const mayBeEmpty = ["api-key", "preset", "save", "compare"];
+
 function readOptions(argv: readonly string[], output: Output): (BenchOptions & { json: boolean }) | undefined {
   const text = { type: "string" } as const;
   const yes = { type: "boolean" } as const;
@@ -110,6 +113,9 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
     },
   });
   if (values.help) return undefined;
+  for (const [name, value] of Object.entries(values))
+    if (String(value).trim() === "" && !mayBeEmpty.includes(name))
+      throw new Error(`--${name} is empty; give it a value, or leave it out`);
   if (values.with !== undefined && values.compare === undefined) throw new Error("--with needs --compare");
   const preset = oneOf("preset", values.preset ?? "", ["", "single-node", "cluster", "failure"] as const);
   const base = presetValues(preset);

@@ -238,7 +238,7 @@ async function runSpec(spec: CommandSpec, command: Command, commonFlags: CommonF
   const flags = command.opts<Flags>();
   let session: Session | undefined;
   try {
-    if (!spec.raw) rejectEmptyValues(spec, command, io.env);
+    rejectEmptyValues(spec, command, io.env);
     const context = spec.offline ? undefined : await chosenContext(io, commonFlags.context, commonFlags.server);
     if (context?.readOnly && (spec.mutatesWithoutDryRun || spec.mutates) && !commonFlags.dryRun)
       throw new Failure(exitCodes.notAllowed, `context ${context.name} is read-only`, {

@@ -1,7 +1,10 @@
 // A value that is empty or left out must not make a command apply to more than the user meant.
 
+import { runBench } from "@corvo/bench";
+import { serverFlags } from "@corvo/server";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
+import { readFlags } from "../src/commands/server.js";
 import { fakeCli } from "./support/fake-server.js";
 import { runCli, shellWords } from "./support/run-cli.js";
 
@@ -26,6 +29,7 @@ test.each([
   ["webhook set https://example.com --event dead --event ''", "--event is empty"],
   ["webhook set https://example.com --secret ''", "--secret is empty"],
   ["webhook redeliver wh_1 ''", "<event> is empty"],
+  ["--server '' bench", "--server is empty"],
   ["clear '' --yes", "<queue> is empty"],
 ])("corvo %s is a usage error, and sends nothing", async (line, error) => {
   expect(await fake.corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(error) });
@@ -34,6 +38,17 @@ test.each([
 
 test.each(["CORVO_NAMESPACE", "CORVO_CONTEXT", "CORVO_SERVER"])("an empty %s is a usage error", async (name) => {
   expect(await run("queues", { [name]: "" })).toMatchObject({ code: 2, err: expect.stringContaining(name) });
+});
+
+test("a server flag does not take the next flag as its value", () => {
+  expect(() => readFlags(serverFlags, ["--admin-password", "--bind=:80"])).toThrow("--admin-password needs a value");
+});
+
+test("the benchmark rejects empty flags", async () => {
+  let printed = "";
+  const print = (text: string) => void (printed += text);
+  expect(await runBench(["--server", "http://127.0.0.1:1", "--queue="], { stdout: print, stderr: print })).toBe(2);
+  expect(printed).toContain("--queue is empty");
 });
 
 test.each([

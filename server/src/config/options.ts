@@ -20,6 +20,7 @@ import {
 } from "./cluster-options.js";
 import { readCodeqSettings, withStreams } from "./codeq/read-settings.js";
 import type { CodeqSettings } from "./codeq/settings.js";
+import { emptyValueText, isBlank, mayBeEmpty } from "./empty-values.js";
 import { environmentName, type ServerFlag } from "./flag.js";
 import { serverFlags } from "./flags.js";
 import { resolveSso, wrongSso } from "./sso-flags.js";
@@ -226,14 +227,19 @@ function readValues(
   ofCodeq: ReadonlyMap<string, string>,
 ): ReadValues {
   const path = typeof given.config === "string" ? given.config : env.CORVO_CONFIG;
+  if (path === "")
+    throw new OptionError("config", emptyValueText + (given.config === "" ? "" : " (from CORVO_CONFIG)"));
   const file = readConfigFile(path);
   const ignored: string[] = [];
   const wrong: [flag: string, why: string][] = [];
   const values: Record<string, string> = {};
   const named = new Set<string>();
+  const empty: [flag: ServerFlag, source: string][] = [];
   for (const flag of serverFlags) {
     const [raw, source, isGiven] = rawValue(flag, given, env, file, path, ofCodeq);
     if (isGiven) named.add(flag.name);
+    if (isGiven && isBlank(raw)) empty.push([flag, source]);
+    if (!isGiven && env[environmentName(flag)] === "") empty.push([flag, ` (from ${environmentName(flag)})`]);
     if (raw !== flag.default && flag.ignored)
       ignored.push(`--${flag.name} is accepted and has no effect: ${flag.ignored}`);
     try {
@@ -247,6 +253,10 @@ function readValues(
   if (wrong.length === 0) wrong.push(...wrongMemory(values));
   wrong.push(...wrongTls(values));
   if (wrong.length === 0) wrong.push(...wrongSso(values));
+  const hasValue = (name: string): boolean => named.has(name) && !empty.some(([flag]) => flag.name === name);
+  for (const [flag, source] of empty)
+    if (!mayBeEmpty(flag, hasValue) && !wrong.some(([name]) => name === flag.name))
+      wrong.push([flag.name, emptyValueText + source]);
   if (wrong.length > 0) {
     const [[flag, why], ...others] = wrong;
     throw new OptionError(
@@ -280,9 +290,11 @@ function rawValue(
   ofCodeq: ReadonlyMap<string, string>,
 ): [raw: string, source: string, isGiven: boolean] {
   const fromFlag = given[flag.name];
-  if (fromFlag !== undefined) return [String(fromFlag), "", true];
   const name = environmentName(flag);
   const fromEnv = env[name];
+  // As in Corvo 0.3, an empty --admin-password does not replace the password in the environment.
+  const keepsPassword = flag.name === "admin-password" && fromFlag === "" && fromEnv;
+  if (fromFlag !== undefined && !keepsPassword) return [String(fromFlag), "", true];
   if (fromEnv !== undefined && fromEnv !== "") return [fromEnv, ` (from ${name})`, true];
   const fromFile = file.get(flag.name);
   if (fromFile !== undefined) return [fromFile, ` (from ${path})`, true];
@@ -313,7 +325,6 @@ function readText(flag: ServerFlag, raw: string): string {
     throw new Error(
       `"${raw}" is not a valid name; use 1 to 64 letters, digits, dots or dashes, starting with a letter or digit`,
     );
-  if (flag.name === "data-dir" && raw === "") throw new Error("must not be empty");
   if (flag.name === "cors-origins") readOrigins(raw);
   if (flag.name === "trusted-proxies") readNetworks(raw);
   return raw;
@@ -336,7 +347,8 @@ function readOrigins(text: string): string[] {
 }
 
 function readBool(raw: string): string {
-  if (raw === "true" || raw === "1" || raw === "") return "true";
+  if (raw === "") throw new Error(emptyValueText);
+  if (raw === "true" || raw === "1") return "true";
   if (raw === "false" || raw === "0") return "false";
   throw new Error(`"${raw}" is not valid; use true or false`);
 }
@@ -378,7 +390,7 @@ function readBytes(raw: string): number | undefined {
 
 function readConfigFile(path: string | undefined): Map<string, string> {
   const values = new Map<string, string>();
-  if (path === undefined || path === "") return values;
+  if (path === undefined) return values;
   if (!existsSync(path)) throw new OptionError("config", `file "${path}" does not exist`);
   let text: string;
   try {

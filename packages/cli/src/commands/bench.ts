@@ -11,7 +11,10 @@ export const bench: CommandSpec = {
     const { runBench } = await session.io.load.bench();
     const { server = session.io.env.CORVO_SERVER, apiKey } = session.flags;
     // Placed before its own flags, of which the last one wins.
-    const connection = [...(server ? ["--server", server] : []), ...(apiKey ? ["--api-key", apiKey] : [])];
+    const connection = [
+      ...(server === undefined ? [] : ["--server", server]),
+      ...(apiKey ? ["--api-key", apiKey] : []),
+    ];
     return await runBench([...connection, ...args], session.io);
   },
 };

@@ -35,6 +35,7 @@ export const server: CommandSpec = {
  */
 export function readFlags(flags: readonly ServerFlag[], args: readonly string[]): Given {
   const given: Given = {};
+  const names = [...flags.map((each) => each.name), "config"];
   for (let i = 0; i < args.length; i++) {
     const match = /^--([^=]+)(?:=(.*))?$/s.exec(args[i]);
     if (!match)
@@ -44,8 +45,8 @@ export function readFlags(flags: readonly ServerFlag[], args: readonly string[])
       );
     const [, name, inline] = match;
     const flag = flags.find((each) => each.name === name);
-    if (!flag && name !== "config") {
-      const suggestion = closest(name, [...flags.map((each) => each.name), "config"]);
+    if (!names.includes(name)) {
+      const suggestion = closest(name, names);
       throw usageFailure(
         `unknown flag --${name}`,
         `${suggestion ? `did you mean --${suggestion}?   ·   ` : ""}corvo server --help`,
@@ -54,7 +55,8 @@ export function readFlags(flags: readonly ServerFlag[], args: readonly string[])
     const next = args[i + 1];
     if (inline !== undefined) given[name] = inline;
     else if (flag?.kind === "bool") given[name] = next === "true" || next === "false" ? args[++i] : "true";
-    else if (next === undefined)
+    // Without quotes, an empty variable disappears, and the next flag would become the password or the directory.
+    else if (next === undefined || names.some((each) => next.split("=")[0] === `--${each}`))
       throw usageFailure(
         `--${name} needs a value`,
         flag?.default ? `for example --${name} ${flag.default}` : undefined,

@@ -16,6 +16,7 @@ const isBlank = (value: unknown): boolean => typeof value === "string" && value.
 /** Throws a usage error for the first empty value that the command's declaration does not allow. */
 export function rejectEmptyValues(spec: CommandSpec, command: Command, env: Io["env"]): void {
   rejectEmptyFlags(spec, command);
+  if (spec.raw) return; // The command parses and checks its own arguments.
   for (const [i, argument] of command.registeredArguments.entries())
     if ([command.processedArgs[i]].flat().some(isBlank) && !spec.argsMayBeEmpty?.includes(argument.name()))
       throw usageFailure(`the argument <${argument.name()}> is empty`, "give it a value");

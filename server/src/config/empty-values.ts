@@ -1,0 +1,26 @@
+// Decides which settings may be empty. An empty value usually comes from a variable that was never set. Treating it as
+// absent could start the server without its password or TLS, in another directory, or as a new cluster.
+
+import type { ServerFlag } from "./flag.js";
+
+export const emptyValueText = "must not be empty; give it a value, or leave it out";
+
+/** An empty value of these flags removes no protection. Scripts written for Corvo 0.3 pass several of them. */
+const harmless = ["raft-advertise", "discover-dns-name", "otel-endpoint", "cors-origins", "log-level", "log-format"];
+
+/** These flags may be empty if one of the listed flags has a value, which shows what the user intends. */
+const harmlessWith: Readonly<Record<string, readonly string[]>> = {
+  join: ["bootstrap", "discover"],
+  discover: ["bootstrap", "join"],
+  "oidc-issuer-url": ["admin-password"],
+  "oidc-client-id": ["admin-password"],
+};
+
+/** A list of empty entries, as in `--join "$FIRST,$SECOND"`, is blank too. */
+export function isBlank(value: string): boolean {
+  return /^[\s,]*$/.test(value);
+}
+
+export function mayBeEmpty({ name, ignored }: ServerFlag, hasValue: (name: string) => boolean): boolean {
+  return ignored !== undefined || harmless.includes(name) || (harmlessWith[name] ?? []).some(hasValue);
+}
