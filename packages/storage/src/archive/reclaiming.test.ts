@@ -306,6 +306,24 @@ describe("compacting in place", () => {
     }
   });
 
+  it("starts from a snapshot that was begun before the compaction and ends in one of its gaps", async () => {
+    const { erased } = (await stalled()).keeper;
+    expect(erased.length).toBeGreaterThan(10);
+    for (const { place: cut, seq, bytes, isValue } of erased) {
+      const { disk, store, keeper, compactAll } = await stalled();
+      await compactAll();
+      await store.sync();
+      disk.crash({ keep: "none" });
+      disk.capacityBytes = Infinity;
+      const again = await open(disk, cut);
+      again.append(cut, seq, bytes, isValue);
+      const before = keeper.written.filter(
+        ({ place }) => (place.segment - cut.segment || place.offset - cut.offset) < 0,
+      );
+      expect(await allRecords(again, keeper.end)).toEqual(summarize([...before, { place: cut, seq, bytes, isValue }]));
+    }
+  });
+
   it("changes nothing if the records are synced while it decides", async () => {
     const { store, keeper } = await filled();
     const { segment } = keeper.end;
