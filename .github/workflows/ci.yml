@@ -20,3 +20,13 @@ jobs:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/set-up
       - run: .ci/run
+  # The README promises that this works without root, and with the oldest supported Node.
+  ordinary-user:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "20.19"
+      - run: npm test

@@ -4,6 +4,7 @@ import type { DescField } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { accessOf, restExtensions } from "@corvo/transport";
 import { describe, expect, it } from "vitest";
+import { available } from "../../tools/testing/available.js";
 import { ProtectedMode } from "../src/auth/protected-mode.js";
 import { readNetworks } from "../src/util/addresses.js";
 import { callAny, targetOf, transports } from "./call-any.js";
@@ -168,18 +169,21 @@ describe("a server without a credential", () => {
   const outside = Object.values(networkInterfaces())
     .flat()
     .find((one) => one !== undefined && one.family === "IPv4" && !one.internal)?.address;
-  it.skipIf(outside === undefined)("serves no other address, unless it is told to", async () => {
-    const from = async (server: TestServer): Promise<number> =>
-      (await fetch(`http://${outside}:${server.port}/api/v1/queues`)).status;
-    const server = await serve({ ...withoutSearch, bind: ":0" });
-    expect([await from(server), (await server.rest.get("queues")).status]).toEqual([403, 200]);
-    const open = await serve({ ...withoutSearch, bind: ":0", "insecure-open": "true" });
-    expect(await from(open)).toBe(200);
-    expect(open.lines.some((line) => line.includes("THE SERVER IS OPEN"))).toBe(true);
-    expect((await open.rest.post("enqueue", { queue: "q" }, { host: "evil.example", ...page })).status).toBe(201);
-    const closed = await serve({ ...withoutSearch, bind: ":0", "admin-password": "a long password" });
-    expect(await from(closed)).toBe(401);
-  });
+  it.runIf(available("a network address besides loopback", outside !== undefined))(
+    "serves no other address, unless it is told to",
+    async () => {
+      const from = async (server: TestServer): Promise<number> =>
+        (await fetch(`http://${outside}:${server.port}/api/v1/queues`)).status;
+      const server = await serve({ ...withoutSearch, bind: ":0" });
+      expect([await from(server), (await server.rest.get("queues")).status]).toEqual([403, 200]);
+      const open = await serve({ ...withoutSearch, bind: ":0", "insecure-open": "true" });
+      expect(await from(open)).toBe(200);
+      expect(open.lines.some((line) => line.includes("THE SERVER IS OPEN"))).toBe(true);
+      expect((await open.rest.post("enqueue", { queue: "q" }, { host: "evil.example", ...page })).status).toBe(201);
+      const closed = await serve({ ...withoutSearch, bind: ":0", "admin-password": "a long password" });
+      expect(await from(closed)).toBe(401);
+    },
+  );
 });
 
 it("pages may read responses only when --cors-origins names their origin", async () => {

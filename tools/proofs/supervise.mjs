@@ -66,7 +66,11 @@ function killProcesses(group, folder) {
     before = found.size;
     for (const pid of list("/proc").map(Number).filter(Number.isInteger)) {
       const [, parent, ownGroup] = readKernelFile(`/proc/${pid}/stat`).replace(/.*\) /s, "").split(" ").map(Number);
-      if (ownGroup === group || found.has(parent) || readKernelFile(`/proc/${pid}/environ`).includes(`=${folder}`)) {
+      if (
+        ownGroup === group ||
+        found.has(parent) ||
+        readKernelFile(`/proc/${pid}/environ`).includes(`TMPDIR=${folder}`)
+      ) {
         sendSignal(pid, "SIGSTOP");
         found.add(pid);
       }

@@ -14,7 +14,7 @@ def describe(member, indent=""):
                 describe(inner, indent + "    ")
     elif member.is_function:
         keyword = "async def" if "async" in member.labels else "def"
-        print(f"{indent}{keyword} {member.signature(name=member.name)}")
+        print(f"{indent}{keyword} {member.signature(name=member.name, return_type=True)}")
     elif member.is_attribute:
         print(f"{indent}{member.name}{f': {member.annotation}' if member.annotation else ''}")
 
