@@ -71,6 +71,13 @@ test.each<[string, unknown]>([
   expect(await stateOf(id)).toBe("pending");
 });
 
+test("a negative expected_count does not turn off the check", async () => {
+  const id = await rest.add("counted");
+  const { text } = await rest.post("jobs/bulk", { action: "delete", expected_count: -1, filter: { queue: "counted" } });
+  expect(text).toContain("expected_count");
+  expect(await stateOf(id)).toBe("pending");
+});
+
 test("as in Corvo 0.3, a bulk action may have null for the selection that it does not use", async () => {
   await rest.add("old");
   const cancel = async (more: object) => (await rest.post("jobs/bulk", { action: "cancel", ...more })).json.affected;

@@ -114,7 +114,7 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
   const chosen = await choose(deps, call, request);
   deps.guard.checkUnchanged(call);
   const total = chosen.seqs.length + chosen.unknown;
-  if (request.expectedCount > 0n && Number(request.expectedCount) !== total)
+  if (request.expectedCount !== 0n && Number(request.expectedCount) !== total)
     throw scopeChanged(
       `The filter matches ${total} jobs, but expected_count is ${request.expectedCount}. Nothing was changed.`,
     );
