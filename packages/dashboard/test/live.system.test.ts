@@ -150,7 +150,7 @@ it("the tail says that it waits only when no event can be missed, and shows none
   const other = await page.context().newPage();
   await other.goto(`${proxy.url}/ui/queues`);
   await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
-  await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
+  await rest.post(`jobs/${await rest.add("second")}/hold`, { note: "look" });
   await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
   replace();
   await expect.poll(() => proxy.open(watch)).toBe(1);
