@@ -6,7 +6,7 @@ import { elsewhere } from "./elsewhere.js";
 
 /** Tests that kill at specific places. `failpoints.system.test.ts` covers all others. */
 const aimed = ["archive", "bulk", "restore", "view"]
-  .map((name) => readFileSync(new URL(`${name}.test.ts`, import.meta.url), "utf8"))
+  .map((name) => readFileSync(new URL(`${name}.system.test.ts`, import.meta.url), "utf8"))
   .join("\n");
 
 test("README's word that a server is killed at every named failpoint: those that are not on the way of the load have a test of their own", () => {

@@ -168,7 +168,7 @@ test("--where: one line of conditions becomes the server's filter", async () => 
 });
 
 test.each([
-  ["", "the search query is empty"],
+  ["", "--where is empty"],
   ["dead", '"dead" is not a condition'],
   ["state:dead or", '"or" is not a condition'],
   ["stat:dead", "did you mean state?"],
