@@ -23,14 +23,15 @@ const testFiles = listTestFiles().filter(
 /**
  * Node never frees a module, so a process keeps the stopped servers of all files that it has run. With a heap of
  * gigabytes, tests took three times as long. Vitest starts new processes for each project, so projects are kept small.
+ * Unit tests leave less behind, and each new process spends seconds on loading the server, so their projects are larger.
  */
-const filesPerProjectMax = 45;
+const filesPerProjectMax = (tier: string) => (tier === "unit" ? 90 : 45);
 
 function projects() {
   const packageName = (file: string): string => /^(?:packages\/)?([^/]+)/.exec(file)![1];
   const groups = Map.groupBy(testFiles, (file) => `${packageName(file)} ${tierOf(file)}`);
   return [...groups].flatMap(([group, files]) => {
-    const count = Math.ceil(files.length / filesPerProjectMax);
+    const count = Math.ceil(files.length / filesPerProjectMax(tierOf(files[0])));
     return Array.from({ length: count }, (_, part) => ({
       extends: true as const,
       test: {

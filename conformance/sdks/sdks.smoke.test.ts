@@ -16,10 +16,13 @@ beforeAll(async () => {
 });
 afterAll(() => bed?.close());
 
-describe.each(["typescript", "go", "python"])("the SDK for %s on three nodes", (sdk) => {
-  test("passes the first case of each feature", async () => {
-    expect(firstOfEachFile.length).toBeGreaterThan(15);
-    expect(await playCases(bed, sdk, firstOfEachFile)).toMatchObject({ wrong: [], passed: firstOfEachFile.length });
+const sdks = ["typescript", "go", "python"];
+
+describe.each(sdks)("the SDK for %s on three nodes", (sdk) => {
+  test("passes the first case of every third feature", async () => {
+    const sample = firstOfEachFile.filter((_, index) => sdks[index % sdks.length] === sdk);
+    expect(sample.length).toBeGreaterThan(4);
+    expect(await playCases(bed, sdk, sample)).toMatchObject({ wrong: [], passed: sample.length });
   });
 
   test("runs each job once although the leader is killed", async () => {

@@ -1,5 +1,5 @@
 // The fast path for HTTP/1.1, which every new connection starts on. `head.ts` parses its requests, and anything unusual
-// goes to Node's server (`server.ts`). `test/same-as-node.test.ts` checks that both respond alike.
+// goes to Node's server (`server.ts`). `test/same-as-node.system.test.ts` checks that both respond alike.
 
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";

@@ -10,7 +10,7 @@ beforeAll(async () => {
 test("five members stay safe under crashes, partitions, loss and membership changes, and then converge", async () => {
   for (const seed of seeds([1])) {
     const run = await torment(seed, 60).catch((cause) => {
-      throw new Error(`To reproduce this: CORVO_SEED=${seed} npx vitest run packages/raft/src/torment.test.ts`, {
+      throw new Error(`To reproduce this: CORVO_SEED=${seed} npx vitest run packages/raft/src/torment.system.test.ts`, {
         cause,
       });
     });
