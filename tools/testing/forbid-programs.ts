@@ -15,7 +15,7 @@ for (const name of ["exec", "execFile", "execFileSync", "execSync", "fork", "spa
   });
 syncBuiltinESMExports();
 
-// The code under test may have caught the error.
+// The file fails even if the code under test has caught the error from its attempt to start a program.
 afterAll(() => {
   if (violation !== undefined) throw violation;
 });

@@ -83,7 +83,7 @@ export class JsonToProto extends JsonValues {
   protected closeBody(plan: MessagePlan): void {
     this.mustBeUtf8(this.pos);
     this.buf = empty;
-    // Only strict methods have such lists, and their error for a misspelled name is the more helpful one.
+    // A list may be missing because its name is misspelled. The caller then rejects that name, which is more helpful.
     if (this.ignored?.hasUnknownName) return;
     for (const list of plan.checkedLists) this.checkList(plan, list);
   }
