@@ -29,6 +29,13 @@ const overrides = {
   min_index: 1,
 };
 
+/** No schema can say that a search's cursor must come from an earlier response, or how many shards a server has. */
+const overridesByRoute: Record<string, Fields> = {
+  "/api/v1/jobs/search": { cursor: "" },
+  "/api/v1/jobs/{job_id}/children": { cursor: "" },
+  "/api/v1/namespaces": { shard: 0 },
+};
+
 let server: TestServer;
 let headers: Record<string, string>;
 beforeAll(async () => {
@@ -51,12 +58,11 @@ test.each(operations)("$method $template accepts a valid request and rejects inv
 async function checkOperation(described: Described, seed: number): Promise<void> {
   const bodySchema = described.operation.requestBody?.content["application/json"]?.schema;
   const querySchema = parameters(described, "query");
-  // A search's cursor must come from an earlier response, which no schema can say.
-  const inBody = described.template === "/api/v1/jobs/search" ? { ...overrides, cursor: "" } : overrides;
+  const fixed = { ...overrides, ...overridesByRoute[described.template] };
   const requests = fc.record({
     path: validValues(api, parameters(described, "path"), overrides).filter(isRoutable),
-    query: validValues(api, querySchema, overrides),
-    body: bodySchema ? validValues(api, bodySchema, inBody) : fc.constant(undefined),
+    query: validValues(api, querySchema, fixed),
+    body: bodySchema ? validValues(api, bodySchema, fixed) : fc.constant(undefined),
   });
   const [valid] = fc.sample(requests, { seed: seed + operations.indexOf(described), numRuns: 1 }) as Request[];
 

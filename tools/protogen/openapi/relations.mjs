@@ -117,6 +117,7 @@ export const relations = {
   PutLimitRequest: [implies({ properties: { rate: zero } }, withoutRate)],
   SetLimitKeyRequest: [when("rate", 0, withoutRate)],
   AckRequest: [implies(hasArtifacts, completes)],
+  AckBatchItem: [implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
   SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
@@ -164,6 +165,10 @@ export const relations = {
     { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId } } } } },
   ],
 };
+
+/** Reports whether a message needs at least one of several fields, so that it cannot be empty. */
+export const needsSomeField = (name) =>
+  (relations[name] ?? []).some(({ anyOf }) => anyOf?.every(({ required }) => required !== undefined));
 
 /** The values that a field cannot have although its options allow them. */
 export const excluded = {

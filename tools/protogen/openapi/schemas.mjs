@@ -6,7 +6,7 @@ import { isStrictMethod } from "../../../packages/transport/src/descriptors/acce
 import { enumWord, restField, restFields } from "../../../packages/transport/src/descriptors/rest-rules.ts";
 import { formatted } from "./formats.mjs";
 import { fieldRules, limited, mustBeGiven } from "./limits.mjs";
-import { excluded, relations } from "./relations.mjs";
+import { excluded, needsSomeField, relations } from "./relations.mjs";
 
 /** Collects the schemas of a document. Each schema is created and named when it is first used. */
 export class Schemas {
@@ -66,7 +66,7 @@ export class Schemas {
     if (isStrictMethod(method, this.extensions))
       this.#made.get(schema.$ref.split("/").pop()).additionalProperties = false;
     const required = restFields(desc, this.extensions).some((f) => !held.has(f.desc.name) && this.isRequired(f.desc));
-    return required ? schema : orNull(schema);
+    return required || needsSomeField(desc.name) ? schema : orNull(schema);
   }
 
   /** Returns the schema of a field. Optional fields of a request may be null. */
