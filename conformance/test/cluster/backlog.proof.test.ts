@@ -14,7 +14,9 @@ import { asArguments, documented, makeLeader, settled, threeVoters, voting } fro
 beforeEach(cleanUpFromHere);
 
 test("new nodes catch up with a large backlog, a damaged payload is repaired, and a backup restores the rest", async () => {
-  const flags = { ...backlogFlags, "log-segment-size": "16MiB" };
+  // The leader deletes the start of its log only after its second snapshot. By default, the backlog of a short proof is
+  // too small for that, so the new nodes would usually get the log instead of a snapshot.
+  const flags = { ...backlogFlags, "log-segment-size": "16MiB", ...(!longProof && { "snapshot-threshold": "10" }) };
   const commands = documented.map((command) => `${command} ${asArguments(flags)}`);
   const nodes = await threeVoters((first) => addBacklog(first.url), commands);
   const [, second, third] = nodes;
