@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { longProof } from "../../tools/scale.js";
-import { cleanUps } from "./clean-up.js";
+import { cleanUps, serverLogs } from "./clean-up.js";
 import { smallFiles } from "./small-files.js";
 
 export const corvo = fileURLToPath(new URL("../../packages/cli/bin/corvo.mjs", import.meta.url));
@@ -28,7 +28,11 @@ export class ServerProcess {
     readonly child: ChildProcess,
     readonly dir: string,
   ) {
-    cleanUps.push(() => child.kill("SIGKILL"));
+    serverLogs.add(this.lines);
+    cleanUps.push(() => {
+      serverLogs.delete(this.lines);
+      child.kill("SIGKILL");
+    });
     this.exit = new Promise((resolve) =>
       child.once("exit", (code, signal) => {
         resolve(code ?? (signal as NodeJS.Signals));

@@ -3,7 +3,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFailed, test } from "vitest";
+import { expect, test } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { allocatedBytes, residentBytes } from "../../../server/test/process.js";
 import { proofSeconds } from "../../../tools/scale.js";
@@ -174,7 +174,6 @@ test("memory and disk use reach a plateau under a steady load", async () => {
   );
   await nodes[0].start(defaultSizes);
   await Promise.all(nodes.slice(1).map((node) => node.start(defaultSizes)));
-  onTestFailed(() => console.log(nodes.map(({ process }) => process.lines.slice(-30).join("\n")).join("\n\n")));
   await voting(nodes);
   const receiver = await startWebhookReceiver();
   const webhook = { url: receiver.url, events: ["dead"], enabled: true, secret: "secret" };
