@@ -246,3 +246,17 @@ test("a snapshot has neither the payloads nor the rows of deleted jobs", async (
   restored.checkInvariants();
   expect(restored.contentDigest()).toBe(server.engine.contentDigest());
 });
+
+test.each([200, -200])("setting the clock by %d ms moves the time of a deletion, but invents none", (stepMs) => {
+  const server = new Server();
+  const jobId = server.add("q");
+  server.setClock(stepMs);
+  server.add("q");
+  expect(server.engine.deletedSinceMs).toBe(0);
+
+  server.act(Verb.DELETE, jobId);
+  const { deletedSinceMs } = server.engine;
+  server.setClock(stepMs);
+  server.add("q");
+  expect(server.engine.deletedSinceMs).toBe(deletedSinceMs + stepMs);
+});

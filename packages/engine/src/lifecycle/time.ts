@@ -143,9 +143,12 @@ export function stepClock(s: State, ms: number): void {
   s.hooks.clockStepped.each(always, s, ms);
 }
 
-/** Shifts a time, but keeps it above 0, which means "not set". A clock that has lost its battery can jump to 1970. */
+/**
+ * Shifts a time, unless it is 0, which means "not set". Other times stay above 0, although a clock that has lost its
+ * battery can jump to 1970.
+ */
 function moved(atMs: number, ms: number): number {
-  return Math.max(1, atMs + ms);
+  return atMs === 0 ? 0 : Math.max(1, atMs + ms);
 }
 
 function moveJobs(s: State, ms: number): void {
