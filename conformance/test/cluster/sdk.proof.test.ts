@@ -3,11 +3,13 @@ import { beforeEach, expect, test } from "vitest";
 import { Events } from "../../../sdks/typescript/src/testing/events.js";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { shortProof } from "../../../tools/scale.js";
-import { documented, leaderOf, nodesOf, settled, until } from "./nodes.js";
+import { type ClusterNode, documented, leaderOf, nodesOf, settled, until } from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
 
 const jobs = 600;
+
+const appliedIndexOf = async (node: ClusterNode) => Number((await node.status())?.applied_index ?? 0);
 
 const ends = [
   ["killed", "SIGKILL"],
@@ -45,8 +47,11 @@ test.each(shortProof ? ends.slice(1) : ends)(
       await events.until("acked", (jobs * kill) / 5);
       const leader = await leaderOf(nodes);
       await leader.process.signal(signal);
-      await leaderOf(nodes.filter((node) => node !== leader));
+      const successor = await leaderOf(nodes.filter((node) => node !== leader));
       await leader.start();
+      // Until this node has caught up, stopping another one would leave the cluster without a majority.
+      const index = await until(() => appliedIndexOf(successor));
+      await until(async () => (await appliedIndexOf(leader)) >= index);
     }
     await adding; // rejects if any call failed
     await events.until("acked", jobs);
