@@ -4,6 +4,7 @@ clean: true
 plugins:
   - local: protoc-gen-es
     out: gen/ts/src
+    strategy: all
     include_imports: true
     opt: [target=ts, import_extension=js, json_types=false]
   - local: [node, tools/protogen/fast/protoc-gen-corvo-fast.mjs]

@@ -12,11 +12,13 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { goTestEnvironment } from "./toolchain.mjs";
+import { goTestEnvironment, rareGarbageCollection } from "./toolchain.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const venv = join(root, "node_modules/.cache/protogen-venv");
 const venvBin = join(venv, process.platform === "win32" ? "Scripts" : "bin");
+/** Buf starts about twenty Node processes for our plugins, which all load the same large libraries. */
+const compileCache = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/compiled") };
 
 /**
  * Requirements of each target, and the directories that `clean: true` in its template empties. They must not contain
@@ -144,7 +146,7 @@ function run(command, args, quiet = false) {
   const path = [join(root, "node_modules/.bin"), venvBin, process.env.PATH].join(delimiter);
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd: root,
-    env: { ...process.env, ...goTestEnvironment, PATH: path },
+    env: { ...process.env, ...goTestEnvironment, ...rareGarbageCollection, ...compileCache, PATH: path },
     encoding: "utf8",
     stdio: quiet ? "pipe" : ["ignore", "inherit", "inherit"],
   });

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { unpackCore } from "./raft-core.mjs";
+import { rareGarbageCollection } from "./toolchain.mjs";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = join(root, "node_modules", ".bin");
@@ -33,6 +34,9 @@ export function run(command, args, options = {}) {
     });
   });
 }
+
+/** Runs TypeScript's compiler. By default it has four type checkers, which repeat much of each other's work. */
+export const runTsc = (...args) => run("tsc", [...args, "--checkers", "1"], { env: rareGarbageCollection });
 
 /** Runs a step and prints its duration on stderr. */
 export async function step(name, work) {
@@ -112,7 +116,7 @@ export async function ensureBuilt({ force = false } = {}) {
   unpackCore();
   const stamp = join(root, "node_modules", ".cache", "corvo-built");
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
-  await step("compile TypeScript", () => run("tsc", ["-b"]));
+  await step("compile TypeScript", () => runTsc("-b"));
   removeStaleOutput();
   await step("bundle the TypeScript SDK", () => run(process.execPath, ["sdks/typescript/build.mjs"]));
   await step("bundle the server, the dashboard and the CLI", async () => {

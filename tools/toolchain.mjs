@@ -23,6 +23,12 @@ export const goTestEnvironment = {
   GOFLAGS: "-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-w",
 };
 
+/**
+ * These variables make a compiler that is written in Go collect its garbage less often. It uses more memory, but less
+ * CPU time. TypeScript's compiler and buf are such programs too.
+ */
+export const rareGarbageCollection = { GOGC: "600", GOMEMLIMIT: "1500MiB" };
+
 /** The build does not depend on the caller's environment, and Go downloads no other toolchain. */
 export const goEnvironment = () => ({
   ...process.env,

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { goTestEnvironment } from "../../../../tools/toolchain.mjs";
+import { goTestEnvironment, rareGarbageCollection } from "../../../../tools/toolchain.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const cached = fileURLToPath(new URL("../../../../node_modules/.cache/corvo-sdks/go-driver", import.meta.url));
@@ -18,7 +18,7 @@ export async function prepare(patch) {
   try {
     writeFileSync(options, optionFunctions());
     writeFileSync(overlay, JSON.stringify({ Replace: replacements }));
-    const env = { ...process.env, ...goTestEnvironment };
+    const env = { ...process.env, ...goTestEnvironment, ...rareGarbageCollection };
     await promisify(execFile)("go", ["build", "-overlay", overlay, "-o", program, "."], { cwd: here, env });
   } finally {
     rmSync(folder, { recursive: true });
