@@ -256,7 +256,7 @@ test("the checks notice a job that appears in another namespace", async () => {
   expect(worker.faults).toContain(`J6: ${id} of owner appeared in worker`);
 });
 
-// In an ordinary run, kill.smoke.test.ts plants the same loss on a single node.
+// In an ordinary run, planted-losses.system.test.ts plants the same loss on a single node.
 test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
   "the checks notice lost jobs when all nodes get an old copy of their data (shards: $shards)",
   async (setup) => {

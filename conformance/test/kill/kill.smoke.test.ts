@@ -1,13 +1,9 @@
-import { cpSync } from "node:fs";
 import { expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { temporaryDirectory } from "../../../server/test/harness.js";
-import { withoutSearch } from "../../../server/test/small-files.js";
-import { proving, scaled, scaleVariables, seedOr, seeds } from "../../../tools/scale.js";
-import { living } from "./aimed.js";
+import { proving, scaled, scaleVariables, seeds } from "../../../tools/scale.js";
 import { awaitErasure, crash, examineDirectory } from "./crashes.js";
 import { History } from "./history.js";
-import { payloadOf, queues } from "./load.js";
 import { generator } from "./random.js";
 
 const killsPerSeed = scaled(3, 10, 3);
@@ -34,21 +30,4 @@ test("after kill -9 at random moments, every acknowledged job is there exactly o
     await cleanUp();
   }
   if (proving) console.log(`None of ${jobs} acknowledged jobs was lost, doubled or changed by ${kills} kills.`);
-});
-
-test("the checks notice lost jobs when the server gets an old copy of its data", async () => {
-  const [dir, old, history] = [temporaryDirectory(), temporaryDirectory(), new History()];
-  expect(await examineDirectory(dir, history)).toEqual([]);
-  cpSync(dir, old, { recursive: true });
-  await crash(dir, history, generator(seedOr(2026)));
-  expect(await examineDirectory(old, history)).toContainEqual(expect.stringMatching(/^J1: .* is lost$/));
-});
-
-test("the checks notice a changed character in a large payload", async () => {
-  const [dir, history] = [temporaryDirectory(), new History()];
-  const { text, ...others } = payloadOf(history.namespace, "one-2", 2);
-  const payload = { ...others, text: `${text.slice(0, -1)}!` };
-  const id = await living(dir, withoutSearch, ({ rest }) => rest.add(queues.longLived, { payload }));
-  history.enqueued("one-2", 2, id);
-  expect(await examineDirectory(dir, history)).toEqual([expect.stringContaining(`J2: the payload of ${id} has`)]);
 });

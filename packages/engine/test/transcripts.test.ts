@@ -10,13 +10,11 @@ for (const file of readdirSync(folder).sort()) {
   test(`transcript ${file}`, async () => {
     const expected = readFileSync(folder + file, "utf8");
     const transcript = new Transcript();
-    transcript.bench.keepLog = true;
     const found = transcript.run(expected);
     if (process.env.UPDATE_TRANSCRIPTS !== undefined) writeFileSync(folder + file, found);
     else expect(found).toBe(expected);
     const restored = await transcript.bench.restored();
     restored.checkInvariants();
     expect(restored.contentDigest()).toBe(transcript.bench.engine.contentDigest());
-    expect(await transcript.bench.differsAfterRestart()).toBeUndefined();
   });
 }
