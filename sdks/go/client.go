@@ -168,6 +168,9 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 		if field == nil || message.Has(field) {
 			return option.misplaced()
 		}
+		if option.value == "" {
+			return invalid(string(name), "is empty; pass the name of a step, or remove "+option.function)
+		}
 		message.Set(field, protoreflect.ValueOf(option.value))
 	}
 	if field := fields.ByName("min_index"); field != nil && c.reads.minIndex > 0 {

@@ -186,7 +186,8 @@ func (f fieldOption) applyToCall(o *callOptions) {
 	if o.fields == nil {
 		o.fields = make(map[protoreflect.Name]fieldOption)
 	}
-	if f.value != "" {
+	// An empty note means no note. An empty name of a step is kept, so that the call can reject it.
+	if f.value != "" || f.field != "note" {
 		o.fields[f.field] = f
 	}
 }

@@ -159,3 +159,18 @@ test("an empty namespace or list of events does not mean all of them", async () 
 test("the single sign-on settings can be sent back with their update time, as in Corvo 0.3", async () => {
   expect((await rest.post("settings/sso", { provider: "", updated_at: "2026-01-01T00:00:00Z" })).status).toBe(200);
 });
+
+test.each([
+  ["approve", "ApproveJob", "step", "hold"],
+  ["reject", "RejectJob", "step", "hold"],
+  ["retry", "RetryJob", "from_step", "cancel"],
+])("%s with an empty name of a step does not apply to the whole job", async (route, method, field, preparation) => {
+  const id = await rest.add("steps");
+  await rest.post(`jobs/${id}/${preparation}`);
+  const state = await stateOf(id);
+  for (const value of ["", null]) {
+    expect(await rest.post(`jobs/${id}/${route}`, { [field]: value })).toMatchObject({ status: 400, json: { field } });
+    expect(await rpc(`JobService/${method}`, { job_id: id, [field]: value })).toMatchObject(rejection(field));
+  }
+  expect(await stateOf(id)).toBe(state);
+});

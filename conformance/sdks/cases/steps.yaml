@@ -73,6 +73,7 @@
     - &bRan { taken: { event: ran, step: b }, gives: { count: 1 } }
     - &cRan { taken: { event: ran, step: c }, gives: { count: 1 } }
     - *nothingElseRan
+    - { retry: { id: $job.id, fromStep: "" }, fails: INVALID_ARGUMENT }
     - retry: { id: $job.id, fromStep: b }
     - outcomes: [{ label: b, outcomes: [{ return: again }] }]
     - { finished: { id: $job.id }, gives: { state: completed, result: [null, again, null] } }
@@ -230,6 +231,7 @@
         handlers: [{ queue: =q, program: [{ approval: legal, question: Legal? }, { approval: boss, question: Sure?, timeoutMs: 1000 }] }]
     - *enqueue
     - *held
+    - { approve: { id: $job.id, step: "" }, fails: INVALID_ARGUMENT }
     - reject: { id: $job.id, step: legal, note: risky }
     - { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
     - advance: 1000

@@ -1233,7 +1233,7 @@ export class ClientBase extends WorkCalls {
     checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
-      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
       fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
@@ -1282,7 +1282,7 @@ export class ClientBase extends WorkCalls {
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      step: options.step === undefined ? undefined : convert.checkedType("step", options.step, "string"),
+      step: options.step === undefined ? undefined : convert.checkedType("step", convert.notEmpty("step", options.step), "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).approveJob({ ...request, requestId }, call));
   }
@@ -1298,7 +1298,7 @@ export class ClientBase extends WorkCalls {
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      step: options.step === undefined ? undefined : convert.checkedType("step", options.step, "string"),
+      step: options.step === undefined ? undefined : convert.checkedType("step", convert.notEmpty("step", options.step), "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).rejectJob({ ...request, requestId }, call));
   }

@@ -1493,7 +1493,7 @@ class ClientBase(Calls):
         """
         request = job_pb2.RetryJobRequest(
             job_id=job_id,
-            from_step=from_step,
+            from_step=None if from_step is None else convert.not_empty("from_step", from_step),
             from_start=from_start,
         )
         await self._change(request, job_pb2.RetryJobResponse, request_id)
@@ -1553,7 +1553,7 @@ class ClientBase(Calls):
         request = job_pb2.ApproveJobRequest(
             job_id=job_id,
             note=note,
-            step=step,
+            step=None if step is None else convert.not_empty("step", step),
         )
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
@@ -1574,7 +1574,7 @@ class ClientBase(Calls):
         request = job_pb2.RejectJobRequest(
             job_id=job_id,
             note=note,
-            step=step,
+            step=None if step is None else convert.not_empty("step", step),
         )
         await self._change(request, job_pb2.RejectJobResponse, request_id)
 
