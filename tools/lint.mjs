@@ -7,7 +7,7 @@ export async function lint() {
   await step("layers and import cycles", lintImports);
   await step("unused files, exports and dependencies", () => run("knip", ["--no-progress"]));
   await step("lint protos, check compatibility", () => run(process.execPath, ["tools/lint-proto.mjs"]));
-  // Biome comes last because it can use every core, and in `npm test` the other work has finished by then.
+  // Biome comes last because it can use every core, so none is idle while `npm test` waits for this last step.
   await step("lint TypeScript", () => run("biome", ["check", "--error-on-warnings", "."]));
 }
 

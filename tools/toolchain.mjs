@@ -24,8 +24,8 @@ export const goTestEnvironment = {
 };
 
 /**
- * These variables make a compiler that is written in Go collect its garbage less often. It uses more memory, but less
- * CPU time. TypeScript's compiler and buf are such programs too.
+ * These variables make a program that is written in Go collect its garbage less often, which trades memory for CPU
+ * time. We set them for buf and for the compilers of Go and TypeScript.
  */
 export const rareGarbageCollection = { GOGC: "600", GOMEMLIMIT: "1500MiB" };
 

@@ -55,8 +55,8 @@ def filter_failure(context, failure, case, response):
         return False  # whether a node can join depends on the network
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
-    if re.match(r'Invalid value -?\d+ for "shard"', error["error"]):
-        return False  # the number of shards depends on a flag
+    if re.match(r'Invalid value -?[1-9]\d* for "shard"', error["error"]):
+        return False  # the document gives no range, because the number of shards depends on a flag
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)

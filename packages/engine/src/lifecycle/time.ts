@@ -144,8 +144,8 @@ export function stepClock(s: State, ms: number): void {
 }
 
 /**
- * Shifts a time, unless it is 0, which means "not set". Other times stay above 0, although a clock that has lost its
- * battery can jump to 1970.
+ * Shifts a time, unless it is 0, which means "not set". Other times stay above 0, even if a clock that has lost its
+ * battery jumps to 1970.
  */
 function moved(atMs: number, ms: number): number {
   return atMs === 0 ? 0 : Math.max(1, atMs + ms);
