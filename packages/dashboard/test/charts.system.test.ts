@@ -60,5 +60,11 @@ it("does not draw numbers that could not be read as a quiet hour", async () => {
   await page.route("**/GetStats*", (route) => route.fulfill({ status: 500, contentType: "application/json", body }));
   await page.getByRole("link", { name: "Overview" }).click();
   await page.getByRole("alert").getByText("The view is damaged.").waitFor();
+
+  // The error also stays while the next request is waiting for its response.
+  await page.route("**/GetStats*", () => {});
+  await page.getByRole("button", { name: "Last hour" }).click();
+  await page.getByRole("menuitem").last().click();
+  await page.getByRole("region", { name: "Last hour" }).waitFor({ state: "detached" });
   expect(await page.getByRole("img", { name: /^Jobs per second/ }).count()).toBe(0);
 });

@@ -1,6 +1,7 @@
 // The hook that loads the statistics for charts.
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { type GetStatsResponse, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { useState } from "react";
 import { serverNow, useNow } from "../api/server-status.js";
 import type { Range } from "../words/series.js";
 import { periodOf } from "../words/zoom.js";
@@ -24,10 +25,13 @@ export function useStats(range: Range, queue: string, everyMs: number): Stats {
   const { data, dataUpdatedAt, error } = useLive(StatsService.method.getStats, request, {
     everyMs: Math.max(everyMs, range.stepMs / 10),
   });
+  // Each new request clears the query's error, but the failure lasts until a request has succeeded.
+  const [lastError, setLastError] = useState(error);
+  if (error !== null && error !== lastError) setLastError(error);
   // While another period loads, the data are those of the one before, and have no time.
   return {
     data,
-    failure: data === undefined && error,
+    failure: data === undefined && lastError,
     atMs: dataUpdatedAt === 0 ? now : dataUpdatedAt + serverNow() - Date.now(),
   };
 }
