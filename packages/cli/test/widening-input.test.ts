@@ -26,6 +26,7 @@ test.each([
   ["-n '' bulk delete --state pending --yes", "--namespace is empty"],
   ["bulk delete --where '' --state pending --yes", "--where is empty"],
   ["bulk delete --state pending --yes --note --dry-run", "--note has no value before --dry-run"],
+  ["keys create t --queues --role=worker", "--queues has no value before --role=worker"],
   ["webhook set https://example.com --event dead --event ''", "--event is empty"],
   ["webhook set https://example.com --secret ''", "--secret is empty"],
   ["webhook redeliver wh_1 ''", "<event> is empty"],

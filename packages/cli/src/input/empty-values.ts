@@ -35,7 +35,7 @@ function rejectEmptyFlags(spec: CommandSpec, command: Command): void {
         if (isBlank(value) && !lenient.includes(option.flags) && !lenientCommonFlags.includes(option.long!))
           throw usageFailure(`${option.long} is empty`, hint);
         // Without quotes, an empty variable disappears, and `--note $NOTE --dry-run` would not be a dry run.
-        if (command.options.some(({ long }) => long === value))
+        if (command.options.some(({ long }) => long === String(value).split("=")[0]))
           throw usageFailure(`${option.long} has no value before ${value}`, hint);
       }
 }
