@@ -61,6 +61,7 @@ async function demo(values) {
   const expected = new Report();
   for (let i = 0; i < jobs; i++) expected.add(digest(all[i % all.length].event, JSON.parse(all[i % all.length].body)));
 
+  process.stderr.write("The demo kills servers on purpose, so expect warnings about lost connections.\n");
   const home = mkdtempSync(join(tmpdir(), "corvo-demo-"));
   const children = new Set();
   let producer;
@@ -81,7 +82,7 @@ async function demo(values) {
       watch(run, client, producer, progress),
       killLeaders(run, nodes),
     ]);
-    process.stderr.write("\n");
+    process.stderr.write("\nAll deliveries are done. Reading every job back to check its result…\n");
     const { steps, outOfOrder, mostAtOnce } = await checkOrders(client, orders);
     for (const one of crew) one.kill("SIGTERM");
     await Promise.all(crew.map((one) => one.exitCode ?? new Promise((resolve) => one.once("exit", resolve))));
@@ -113,6 +114,7 @@ async function demo(values) {
     if (!same) throw new Error("the report differs from the one computed without a queue");
     if (lost > 0 || acceptedTwice > 0)
       throw new Error(`${lost} jobs were lost and ${acceptedTwice} were accepted twice`);
+    process.stdout.write("All checks passed.\n");
   } finally {
     producer?.stop();
     for (const one of children) one.kill("SIGKILL");
