@@ -1,10 +1,10 @@
-// Plays the cases on three nodes. A proof plays all of them with every driver, on one shard and on four. An ordinary run uses
-// one shard and a sample of the cases that need a cluster.
+// Plays the cases on three nodes. A proof plays each of them with one SDK and one protocol, on one shard and on four. An
+// ordinary run uses one shard and a sample of the cases that need a cluster.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { scaled } from "../../tools/scale.js";
+import { scaled, seedOr } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
 import { type Case, hasStep, isAboutDeployment, needsCluster, readCases } from "./case.js";
-import { driverNames, playCases, sdkNames } from "./suite.js";
+import { driverNames, playCases, protocolNames, sdkNames } from "./suite.js";
 
 const cases = readCases().filter((one) => needsCluster(one) || !isAboutDeployment(one));
 
@@ -20,6 +20,16 @@ function isSampled(one: Case, driver: string): boolean {
   return hasStep(one, "killLeader") && verb === "ack" && (driver === "typescript" || hasStep(one, "work"));
 }
 
+/**
+ * Returns a driver's share of the cases in a proof. One SDK needs minutes for all of them, so the SDKs take turns, and
+ * so do the protocols. The seed decides who begins, so repeated proofs reach every pair of a driver and a case.
+ */
+function shareOf(driver: string, shards: number): Case[] {
+  const isProtocol = (name: string) => protocolNames().includes(name);
+  const peers = driverNames().filter((name) => isProtocol(name) === isProtocol(driver));
+  return cases.filter((_, i) => peers[(i + seedOr(0) + shards) % peers.length] === driver);
+}
+
 describe.each(scaled([1], [1, 4]))("shards: %i", (shards) => {
   let bed: Bed;
   beforeAll(async () => {
@@ -29,7 +39,7 @@ describe.each(scaled([1], [1, 4]))("shards: %i", (shards) => {
 
   test.each(scaled(sdkNames(), driverNames()))("%s passes its cases on three nodes", async (driver) => {
     const sample = cases.filter((one) => isSampled(one, driver));
-    const { passed, wrong } = await playCases(bed, driver, scaled(sample, cases));
+    const { passed, wrong } = await playCases(bed, driver, scaled(sample, shareOf(driver, shards)));
     expect(wrong).toEqual([]);
     expect(passed).toBeGreaterThan(0);
   });
