@@ -82,6 +82,7 @@ export const parts = {
   api: {
     about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
     files: /^(conformance|server)\//,
+    longScript: "tools/build.mjs",
   },
   dashboard: {
     about: "the dashboard in a browser, in both themes and at every width",
