@@ -825,7 +825,8 @@ type KeyOptions struct {
 }
 
 // CreateKey creates an API key, or updates the existing key that you pass in `Key`. Save the key from the
-// response, because you cannot retrieve it later.
+// response, because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you
+// give new ones.
 //
 // name: A human-readable name for the key. The audit log records the key's actions under this name.
 func (g *Access) CreateKey(ctx context.Context, name string, o KeyOptions, options ...CallOption) (NewKey, error) {
@@ -1784,8 +1785,8 @@ type WebhookOptions struct {
 	GenerateSecret bool
 }
 
-// Set creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that
-// happen after it was created.
+// Set creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
+// default, except for the secret. A new webhook receives only events that happen after it was created.
 //
 // url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode. Loopback and
 // private network addresses are rejected, unless the server was started with `--webhook-allow-private`. The

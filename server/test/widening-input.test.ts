@@ -174,3 +174,17 @@ test.each([
   }
   expect(await stateOf(id)).toBe(state);
 });
+
+test("an update of a key keeps the scope and the expiry that it does not mention", async () => {
+  const restrictions = { queue_scope: "emails.*", expires_at: "2090-01-01T00:00:00Z" };
+  const { api_key: key, key_hash } = (await rest.post("auth/keys", { name: "mailer", ...restrictions })).json;
+  const update = async (changes: object) => {
+    expect((await rest.post("auth/keys", { name: "mailer", key, role: "worker", ...changes })).status).toBe(200);
+    return (await rest.get("auth/keys")).json.find((one: { key_hash: string }) => one.key_hash === key_hash);
+  };
+  const enqueue = async () => (await rest.post("enqueue", { queue: "payments" }, { "x-api-key": key })).status;
+  expect((await update({ expires_at: "2091-01-01T00:00:00Z" })).queue_scope).toBe("emails.*");
+  expect(await enqueue()).toBe(403);
+  expect((await update({ queue_scope: "*" })).expires_at).toMatch(/^2091/);
+  expect(await enqueue()).toBe(201);
+});

@@ -163,7 +163,8 @@ export class AccessBase {
 
   /**
    * Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-   * because you cannot retrieve it later.
+   * because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new
+   * ones.
    *
    * @param name A human-readable name for the key. The audit log records the key's actions under this name.
    */
@@ -1112,8 +1113,8 @@ export class Webhooks {
   }
 
   /**
-   * Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen
-   * after it was created.
+   * Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
+   * default, except for the secret. A new webhook receives only events that happen after it was created.
    *
    * @param url The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.
    * Loopback and private network addresses are rejected, unless the server was started with

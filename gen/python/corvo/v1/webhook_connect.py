@@ -61,8 +61,8 @@ class WebhookService(Protocol):
 
     async def set_webhook(self, request: SetWebhookRequest, ctx: RequestContext[SetWebhookRequest, SetWebhookResponse], /) -> SetWebhookResponse:
         """
-        Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-        it was created.
+        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+        except for the secret. A new webhook receives only events that happen after it was created.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -258,8 +258,8 @@ class WebhookServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetWebhookResponse:
         """
-        Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-        it was created.
+        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+        except for the secret. A new webhook receives only events that happen after it was created.
         """
         return await self.execute_unary(
             request=request,
@@ -395,8 +395,8 @@ class WebhookServiceSync(Protocol):
 
     def set_webhook(self, request: SetWebhookRequest, ctx: RequestContext[SetWebhookRequest, SetWebhookResponse], /) -> SetWebhookResponse:
         """
-        Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-        it was created.
+        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+        except for the secret. A new webhook receives only events that happen after it was created.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -590,8 +590,8 @@ class WebhookServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetWebhookResponse:
         """
-        Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-        it was created.
+        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+        except for the secret. A new webhook receives only events that happen after it was created.
         """
         return self.execute_unary(
             request=request,

@@ -337,7 +337,8 @@ class AccessBase(Calls):
 
     async def create_key(self, name: str, *, key: str | None = None, namespace: str | None = None, role: str | None = None, queue_scope: str | None = None, expires_at: datetime | None = None, enabled: bool | None = None, request_id: str | None = None) -> NewKey:
         """Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-        because you cannot retrieve it later.
+        because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give
+        new ones.
 
         Args:
             name: A human-readable name for the key. The audit log records the key's actions under this name.
@@ -1349,8 +1350,8 @@ class Webhooks(Calls):
         return result
 
     async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, request_id: str | None = None) -> SavedWebhook:
-        """Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that
-        happen after it was created.
+        """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
+        default, except for the secret. A new webhook receives only events that happen after it was created.
 
         Args:
             url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.
@@ -2205,7 +2206,8 @@ class SyncAccessBase(SyncCalls):
 
     def create_key(self, name: str, *, key: str | None = None, namespace: str | None = None, role: str | None = None, queue_scope: str | None = None, expires_at: datetime | None = None, enabled: bool | None = None, request_id: str | None = None) -> NewKey:
         """Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-        because you cannot retrieve it later.
+        because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give
+        new ones.
 
         Args:
             name: A human-readable name for the key. The audit log records the key's actions under this name.
@@ -2912,8 +2914,8 @@ class SyncWebhooks(SyncCalls):
         return run(self._calls.list())
 
     def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, request_id: str | None = None) -> SavedWebhook:
-        """Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that
-        happen after it was created.
+        """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
+        default, except for the secret. A new webhook receives only events that happen after it was created.
 
         Args:
             url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.

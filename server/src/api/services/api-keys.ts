@@ -79,15 +79,19 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       checkQuota(guard, namespace);
       checkUnambiguous(guard, key, keyHash);
     }
-    checkScopes(guard, namespace, keyHash, request.queueScope);
+    // An update keeps the restrictions that it omits, except for the server's first key, which must have none.
+    const before =
+      guard.directory.open && request.enabled !== false ? undefined : guard.directory.key(keyHash)?.command;
+    const queueScope = request.queueScope || (before?.queueScope ?? "");
+    checkScopes(guard, namespace, keyHash, queueScope);
     await submit(deps, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
       name: request.name,
       namespace,
       role,
-      queueScope: request.queueScope,
+      queueScope,
       disabled: request.enabled === false,
-      expiresAtMs: BigInt(expiresAtMs),
+      expiresAtMs: BigInt(expiresAtMs || (before?.expiresAtMs ?? 0)),
       requestId: storedId(request.requestId),
     });
     return { status: "ok", apiKey: key, keyHash };

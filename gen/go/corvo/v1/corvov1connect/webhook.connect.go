@@ -59,8 +59,8 @@ const (
 type WebhookServiceClient interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *connect.Request[v1.ListWebhooksRequest]) (*connect.Response[v1.ListWebhooksResponse], error)
-	// Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-	// it was created.
+	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+	// except for the secret. A new webhook receives only events that happen after it was created.
 	SetWebhook(context.Context, *connect.Request[v1.SetWebhookRequest]) (*connect.Response[v1.SetWebhookResponse], error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(context.Context, *connect.Request[v1.DeleteWebhookRequest]) (*connect.Response[v1.DeleteWebhookResponse], error)
@@ -170,8 +170,8 @@ func (c *webhookServiceClient) TestWebhook(ctx context.Context, req *connect.Req
 type WebhookServiceHandler interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *connect.Request[v1.ListWebhooksRequest]) (*connect.Response[v1.ListWebhooksResponse], error)
-	// Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-	// it was created.
+	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+	// except for the secret. A new webhook receives only events that happen after it was created.
 	SetWebhook(context.Context, *connect.Request[v1.SetWebhookRequest]) (*connect.Response[v1.SetWebhookResponse], error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(context.Context, *connect.Request[v1.DeleteWebhookRequest]) (*connect.Response[v1.DeleteWebhookResponse], error)

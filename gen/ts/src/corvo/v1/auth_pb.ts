@@ -1732,7 +1732,7 @@ export const AuthService: GenService<{
   },
   /**
    * Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-   * cannot retrieve it later.
+   * cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
    *
    * @generated from rpc corvo.v1.AuthService.SetApiKey
    */

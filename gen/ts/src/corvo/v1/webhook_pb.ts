@@ -717,8 +717,8 @@ export const WebhookService: GenService<{
     output: typeof ListWebhooksResponseSchema;
   },
   /**
-   * Creates a webhook, or updates the webhook with the given ID. A new webhook receives only events that happen after
-   * it was created.
+   * Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
+   * except for the secret. A new webhook receives only events that happen after it was created.
    *
    * @generated from rpc corvo.v1.WebhookService.SetWebhook
    */
