@@ -1,4 +1,4 @@
-// Plays the cases on three nodes. A proof plays each of them with one SDK and one protocol, on one shard and on four. An
+// Plays the cases on three nodes. A proof divides all of them among the drivers, on one shard and on four. An
 // ordinary run uses one shard and a sample of the cases that need a cluster.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { scaled, seedOr } from "../../tools/scale.js";

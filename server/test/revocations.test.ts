@@ -114,7 +114,7 @@ it("a session that was ended while its key was expired stays so when the key is 
   expect(await whoAmI({ ...page, cookie })).toBe(200);
   await setKey({ key, expires_at: "2020-01-01T00:00:00Z" });
   expect((await call("DELETE", "/auth/session", undefined, { ...page, cookie })).status).toBe(200);
-  await setKey({ key });
+  await setKey({ key, expires_at: "2999-01-01T00:00:00Z" });
   expect([await whoAmI(as(key)), await whoAmI({ ...page, cookie })]).toEqual([200, 401]);
 });
 
