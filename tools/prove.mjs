@@ -134,7 +134,8 @@ main(
         // The first part always runs, because a part that is longer than the budget would otherwise wait for ever.
         const fits = secondsSince(startMs) + estimateSeconds(readRecords()[name], seconds) <= plan.budgetSeconds;
         if (!fits && rows.size > 0) continue;
-        rows.set(name, await runPart(name, { ...plan, seconds }, scalingFiles, interruption.signal));
+        const workers = parts[name].workers ?? plan.workers;
+        rows.set(name, await runPart(name, { ...plan, seconds, workers }, scalingFiles, interruption.signal));
         const { elapsedSeconds, result } = rows.get(name);
         if (commit === undefined || result === "interrupted") continue;
         writeRecord(name, { commit, date: new Date().toISOString(), seed: plan.seed, seconds, elapsedSeconds, result });

@@ -4,6 +4,7 @@
 //   script         a check outside Vitest, which runs after the part's files
 //   longScript     the same, but too expensive for a short proof
 //   secondsMin     a lower bound for --seconds; such a part has no short form
+//   workers        how many files run at once, if that must be fewer than usual
 //   wholeInShort   files that a short proof runs completely, in addition to the tests that selection.mjs finds
 export const parts = {
   faults: {
@@ -21,8 +22,10 @@ export const parts = {
     files: /\/disk-filling\./,
   },
   backlog: {
-    about: "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore",
-    files: /^conformance\/test\/.*\/backlog\./,
+    about:
+      "a backlog of ten times --max-memory through kill -9, a new node's catch-up, a repair and a restore; 16 MB payloads",
+    files: /^conformance\/(test\/.*\/backlog|sdks\/large-payloads)\./,
+    workers: 1, // A large payload must not cause an election, but a machine that is busy with another file does.
   },
   steps: {
     about: "workflows, and the order and agent examples, while their workers and leaders are killed",
