@@ -70,8 +70,13 @@ export const parts = {
     wholeInShort: /^conformance\/frames\//,
     script: "tools/conformance-connect.mjs",
   },
+  "sdk-faults": {
+    about: "the SDKs on three nodes and behind real proxies, while nodes, networks and worker processes fail",
+    files: /^conformance\/sdks\/(chaos|cluster|deployments|sdks\.smoke)\./,
+    secondsMin: 60, // The system tests already run a short form of these files.
+  },
   sdks: {
-    about: "every case with every SDK on one shard and on four, failing nodes and networks, and Go's race detector",
+    about: "every case with every SDK on one shard and on four, the SDKs' own tests, and Go's race detector",
     files: /^(conformance\/)?sdks\//,
   },
   outbox: {
