@@ -257,15 +257,16 @@ test.runIf(await canMakeDisks())(
     // Two nodes crash. One comes back with damaged data, which it cannot replace until the other one is back too.
     const [second, third] = nodes.filter((node) => node !== first);
     await Promise.all([second.kill(), third.kill()]);
-    damage(second);
-    const starting = second.start();
-    starting.catch(() => {}); // it is awaited only if the alerts fire
     await prometheus.expectFiring(
       "CorvoNoLeader corvo",
       `CorvoNodeDown ${nameOf(third)}`,
       `CorvoScrapeFailing ${nameOf(third)}`,
-      `CorvoNodeDamaged ${nameOf(second)}`,
     );
+    // From here on, only shard 0 lacks a majority. The first node then rejects scrapes, because it cannot check keys.
+    damage(second);
+    const starting = second.start();
+    starting.catch(() => {}); // it is awaited only if the alerts fire
+    await prometheus.expectFiring("CorvoNoLeader corvo", `CorvoNodeDamaged ${nameOf(second)}`);
     await Promise.all([third.start(), starting]);
     await voting(nodes);
     await prometheus.expectQuiet(
