@@ -37,7 +37,7 @@ describe("group", () => {
   expect(findShortTitles(source)).toEqual(["kill \\(.*\\)$", "random$"]);
 });
 
-test("every part has tests, even in a short proof", () => {
+test("every part has tests, also in its short form if it has one", () => {
   const files = findScalingFiles(listTestFiles());
   const hasShortForm = (name: string) => parts[name].secondsMin === undefined;
   expect(partNames.filter((name: string) => selectTests(name, files, hasShortForm(name)).length === 0)).toEqual([]);

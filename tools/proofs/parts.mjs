@@ -87,8 +87,12 @@ export const parts = {
     about: "the executable, the packages for npm, PyPI and Go, the container image, and the tutorials",
     files: /^conformance\/install\//,
   },
+  openapi: {
+    about: "valid and invalid requests that are generated from the OpenAPI document",
+    files: /^conformance\/openapi\//,
+  },
   api: {
-    about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
+    about: "REST, RPC and codeQ's API, and the examples in the guides",
     files: /^(conformance|server)\//,
     longScript: "tools/build.mjs",
   },
