@@ -52,7 +52,8 @@ func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
 }
 
 func TestPagesAndFulltext(t *testing.T) {
-	client, queue := connect(t)
+	// A full-text search reads every payload, and the shared server can have too many for its time limit.
+	client, queue := connectTo(t, servertest.Start(t).URL), queueName(t)
 	ctx := within(t)
 	word := "w" + queue[len(queue)-12:]
 	var ids []string
