@@ -92,6 +92,11 @@ const table = {
    */
   WRONG_STATE: { code: "failed_precondition", status: 409 },
   /**
+   * The job no longer has the hold or question that you decided on, so your decision was not applied. Read the job again,
+   * and review what it is waiting for now.
+   */
+  STALE_HOLD: { code: "failed_precondition", status: 409, restCode: "STALE_HOLD" },
+  /**
    * The jobs selected for a bulk action are not the jobs that you expected, or the preview has expired. Preview the
    * action again.
    */
@@ -113,8 +118,8 @@ const table = {
    */
   STALE_FENCE: { code: "failed_precondition", status: 409, restCode: "STALE_FENCE" },
   /**
-   * The job has already recorded a different kind of step under this name, usually because its code has changed. Give
-   * the new step another name, or restore the earlier code.
+   * The job has already recorded a different kind of step or another question under this name, usually because its code
+   * has changed. Give the new step another name, or restore the earlier code.
    */
   STEP_CHANGED: { code: "failed_precondition", status: 409, restCode: "STEP_CHANGED" },
   // The status is not 503, so that a load balancer does not remove a healthy node because of one reader.

@@ -53,6 +53,8 @@ const formats = {
   16: () => ({ pattern: patterned(countedField, true) }),
 };
 
+export const durationOrEmpty = { pattern: patterned(duration, false) };
+
 export function formatted({ format, required }) {
   return formats[format]?.(required) ?? {};
 }

@@ -2,6 +2,7 @@
 // hand, and conformance/openapi checks that the two agree.
 
 import { builtInRoles } from "../../../packages/transport/src/descriptors/access.ts";
+import { durationOrEmpty } from "./formats.mjs";
 
 const given = (name) => ({ properties: { [name]: { type: "string", minLength: 1 } }, required: [name] });
 const amount = (name) => ({ properties: { [name]: { type: "number" } }, required: [name] });
@@ -120,6 +121,8 @@ export const relations = {
   AckBatchItem: [implies(hasArtifacts, { properties: { agent_status: notUnfinished } })],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
   ReleaseRequest: [when("cancel", true, { properties: undelayed })],
+  // The field has no format in its proto, because an age can be longer than the 366 days of other durations.
+  PurgeJobsRequest: [{ properties: { older_than: durationOrEmpty } }],
   SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
@@ -146,7 +149,9 @@ export const relations = {
     implies(given("job_id"), { properties: every("queue unique_key", noText) }),
   ],
   RejectJobRequest: [
-    when("revise", true, { properties: { step: noText } }),
+    when("from_start", true, { properties: { from_step: noText } }),
+    when("from_start", true, revises),
+    whenGiven("from_step", revises),
     // Unlike other fields, a payload counts as given even if it is `null`.
     implies({ required: ["payload"] }, revises),
     whenGiven("checkpoint", revises),

@@ -43,7 +43,7 @@ export function pythonFiles(model) {
     const text = lines.join("\n").trimStart().replaceAll("\\", "\\\\");
     return `${indent}"""${text}${lines.length > 1 ? `\n${indent}` : ""}"""`;
   };
-  const modules = [...new Set(model.services.map(fileName))].sort();
+  const modules = [...new Set([...model.services, ...types.map(({ message }) => message)].map(fileName))].sort();
   const imports = [
     "from __future__ import annotations\n\nimport builtins",
     "from collections.abc import AsyncIterator, Iterator, Mapping, Sequence\nfrom dataclasses import dataclass",

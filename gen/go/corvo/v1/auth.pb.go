@@ -2331,7 +2331,10 @@ type AuditLog struct {
 	// The name or ID of the object that the request changed. It is empty if the request was not about a single object.
 	Subject string `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
 	// The note in which the caller explained the change, if any, truncated to 1,024 characters.
-	Note          string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
+	// What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
+	// reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its job.
+	Decision      string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2439,6 +2442,13 @@ func (x *AuditLog) GetSubject() string {
 func (x *AuditLog) GetNote() string {
 	if x != nil {
 		return x.Note
+	}
+	return ""
+}
+
+func (x *AuditLog) GetDecision() string {
+	if x != nil {
+		return x.Decision
 	}
 	return ""
 }
@@ -3180,7 +3190,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
 	"\x05limit\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05limit\x12\x1e\n" +
 	"\x06offset\x18\x04 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06offset\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8b\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa7\x03\n" +
 	"\bAuditLog\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12&\n" +
 	"\tnamespace\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x06R\tnamespace\x12$\n" +
@@ -3195,7 +3205,8 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"created_at\x18\t \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x12 \n" +
 	"\asubject\x18\n" +
 	" \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1a\n" +
-	"\x04note\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x04note\"Z\n" +
+	"\x04note\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x04note\x12\x1a\n" +
+	"\bdecision\x18x \x01(\tR\bdecision\"Z\n" +
 	"\rAuditMetadata\x12+\n" +
 	"\vduration_ms\x18\x01 \x01(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +

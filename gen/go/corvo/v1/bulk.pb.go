@@ -30,7 +30,8 @@ const (
 type BulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-	// `reject`.
+	// `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were selected or
+	// previewed. They never answer a question or grant a reservation.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
 	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. An empty list cannot be
 	// combined with them.

@@ -281,7 +281,7 @@ type Job struct {
 	Errors []*JobError `protobuf:"bytes,26,rep,name=errors,proto3" json:"errors,omitempty"`
 	// The limits, current iteration and cost of an agent job. This field is not set for other jobs.
 	Agent *AgentState `protobuf:"bytes,27,opt,name=agent,proto3" json:"agent,omitempty"`
-	// Why the job was held for approval. It is empty if the job was not held.
+	// The reason of the job's first hold. It is empty unless the job is held.
 	HoldReason string `protobuf:"bytes,28,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// The fencing token of the current lease, or 0 if the job is not leased.
 	Fence uint64 `protobuf:"varint,29,opt,name=fence,proto3" json:"fence,omitempty"`
@@ -326,7 +326,10 @@ type Job struct {
 	// The name of the parent's step that enqueued this job and receives its result, if there is one.
 	ParentStep string `protobuf:"bytes,161,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
 	// True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker.
-	Suspended     bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	Suspended bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// Why the job is held, newest first, except that a question comes last. A finished job lists the holds that still
+	// need a decision, which hold it again if it is retried.
+	Holds         []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -702,6 +705,13 @@ func (x *Job) GetSuspended() bool {
 		return x.Suspended
 	}
 	return false
+}
+
+func (x *Job) GetHolds() []*Hold {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
 }
 
 // A job that another job depends on.
@@ -1390,9 +1400,10 @@ type ApproveJobRequest struct {
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// The name of the step whose question you are answering. The job continues whether you approve or reject a question.
-	// By default, the request applies to a hold by an operator or a budget, or else to the oldest open question.
-	Step          string `protobuf:"bytes,124,opt,name=step,proto3" json:"step,omitempty"`
+	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
+	// has that hold. You must set this field to answer a question or to approve a reservation. Without it, the request
+	// applies to the first of the job's `holds`.
+	HoldId        string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1455,9 +1466,9 @@ func (x *ApproveJobRequest) GetNote() string {
 	return ""
 }
 
-func (x *ApproveJobRequest) GetStep() string {
+func (x *ApproveJobRequest) GetHoldId() string {
 	if x != nil {
-		return x.Step
+		return x.HoldId
 	}
 	return ""
 }
@@ -1466,8 +1477,10 @@ func (x *ApproveJobRequest) GetStep() string {
 type ApproveJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state, which is usually `pending`. It is `scheduled` or `retrying` if the job was delayed before it
-	// was held and is not yet due.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// was held and is not yet due, and `held` if the job has another hold.
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// Describes the decision in the words of the audit log.
+	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1509,6 +1522,13 @@ func (x *ApproveJobResponse) GetStatus() string {
 	return ""
 }
 
+func (x *ApproveJobResponse) GetDecision() string {
+	if x != nil {
+		return x.Decision
+	}
+	return ""
+}
+
 // The parameters of `RejectJob`.
 type RejectJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1531,9 +1551,16 @@ type RejectJobRequest struct {
 	// Why you are rejecting the job. Corvo stores the note on the job. With `revise`, the worker also receives it as
 	// `revision_note`.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// The name of the step whose question you are answering. The job continues whether you approve or reject a question.
-	// By default, the request applies to a hold by an operator or a budget, or else to the oldest open question.
-	Step          string `protobuf:"bytes,124,opt,name=step,proto3" json:"step,omitempty"`
+	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
+	// has that hold. You must set this field to answer a question. Without it, the request
+	// applies to the first of the job's `holds`.
+	HoldId string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
+	// Runs the revised job again from this step, by removing the step's record and the records of all steps that followed
+	// it. It requires `revise`. By default, the job keeps its recorded steps, but a new payload or checkpoint always
+	// makes it ask its questions again.
+	FromStep string `protobuf:"bytes,126,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
+	// Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
+	FromStart     bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1617,11 +1644,25 @@ func (x *RejectJobRequest) GetNote() string {
 	return ""
 }
 
-func (x *RejectJobRequest) GetStep() string {
+func (x *RejectJobRequest) GetHoldId() string {
 	if x != nil {
-		return x.Step
+		return x.HoldId
 	}
 	return ""
+}
+
+func (x *RejectJobRequest) GetFromStep() string {
+	if x != nil {
+		return x.FromStep
+	}
+	return ""
+}
+
+func (x *RejectJobRequest) GetFromStart() bool {
+	if x != nil {
+		return x.FromStart
+	}
+	return false
 }
 
 // The result of `RejectJob`.
@@ -1629,7 +1670,9 @@ type RejectJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state. It is `dead` unless you set `revise`, in which case it is `pending`, or `scheduled` or
 	// `retrying` if the job is not yet due.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// Describes the decision in the words of the audit log.
+	Decision      string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1667,6 +1710,13 @@ func (*RejectJobResponse) Descriptor() ([]byte, []int) {
 func (x *RejectJobResponse) GetStatus() string {
 	if x != nil {
 		return x.Status
+	}
+	return ""
+}
+
+func (x *RejectJobResponse) GetDecision() string {
+	if x != nil {
+		return x.Decision
 	}
 	return ""
 }
@@ -2142,7 +2192,7 @@ var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd9\x02\n" +
+	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd9\x02\n" +
 	"\bJobError\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12 \n" +
@@ -2154,7 +2204,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xd9\x10\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x80\x11\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2218,7 +2268,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"step_count\x18\xa0\x01 \x01(\rR\tstepCount\x12 \n" +
 	"\vparent_step\x18\xa1\x01 \x01(\tR\n" +
 	"parentStep\x12\x1d\n" +
-	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspendedB\r\n" +
+	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspended\x12%\n" +
+	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holdsB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -2263,17 +2314,17 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\"1\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xc7\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xcd\x01\n" +
 	"\x11ApproveJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
-	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x1e\n" +
-	"\x04step\x18| \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\x04step:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12$\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"X\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xc2\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\x90\x03\n" +
 	"\x10RejectJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2282,11 +2333,15 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x06revise\x18x \x01(\bR\x06revise\x12.\n" +
 	"\fpayload_json\x18y \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x124\n" +
 	"\x0fcheckpoint_json\x18z \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x1b\n" +
-	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note\x12\x1e\n" +
-	"\x04step\x18| \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\x04step:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note\x12$\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId\x12'\n" +
+	"\tfrom_step\x18~ \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1d\n" +
+	"\n" +
+	"from_start\x18\x7f \x01(\bR\tfromStart:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xa6\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xa6\x01\n" +
 	"\x0eMoveJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1f\n" +
 	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12&\n" +
@@ -2404,6 +2459,7 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*AgentState)(nil),                // 27: corvo.v1.AgentState
 	(*JobArtifact)(nil),               // 28: corvo.v1.JobArtifact
 	(*Flow)(nil),                      // 29: corvo.v1.Flow
+	(*Hold)(nil),                      // 30: corvo.v1.Hold
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
@@ -2423,35 +2479,36 @@ var file_corvo_v1_job_proto_depIdxs = []int32{
 	26, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
 	28, // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
 	29, // 16: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	2,  // 17: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 18: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 19: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 20: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 21: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 22: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 23: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 24: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 25: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 26: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 27: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 28: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 29: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 30: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 31: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 32: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 33: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 34: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 35: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 36: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 37: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 38: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 39: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 40: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	30, // [30:41] is the sub-list for method output_type
-	19, // [19:30] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	30, // 17: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	2,  // 18: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	2,  // 19: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	4,  // 20: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	6,  // 21: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	8,  // 22: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	10, // 23: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	12, // 24: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	14, // 25: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	16, // 26: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	18, // 27: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	22, // 28: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	24, // 29: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	20, // 30: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	5,  // 31: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	7,  // 32: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	9,  // 33: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	11, // 34: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	13, // 35: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	15, // 36: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	17, // 37: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	19, // 38: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	23, // 39: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	25, // 40: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	21, // 41: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	31, // [31:42] is the sub-list for method output_type
+	20, // [20:31] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -2460,6 +2517,7 @@ func file_corvo_v1_job_proto_init() {
 		return
 	}
 	file_corvo_v1_flow_proto_init()
+	file_corvo_v1_hold_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}

@@ -123,7 +123,9 @@ type OutputEntry struct {
 	Reset_ bool `protobuf:"varint,9,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The job's final state, for the kind `end`: `completed`, `dead` or `cancelled`. It is `deleted` if the job was
 	// deleted while you were following it.
-	State         string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
+	State string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
+	// The ID with which a reviewer answers the question, for the kind `question`. The server sets this field.
+	HoldId        string `protobuf:"bytes,11,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -224,6 +226,13 @@ func (x *OutputEntry) GetReset_() bool {
 func (x *OutputEntry) GetState() string {
 	if x != nil {
 		return x.State
+	}
+	return ""
+}
+
+func (x *OutputEntry) GetHoldId() string {
+	if x != nil {
+		return x.HoldId
 	}
 	return ""
 }
@@ -711,7 +720,7 @@ var File_corvo_v1_output_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_output_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/output.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xeb\x02\n" +
+	"\x15corvo/v1/output.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8c\x03\n" +
 	"\vOutputEntry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x14.corvo.v1.OutputKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x12*\n" +
@@ -723,7 +732,8 @@ const file_corvo_v1_output_proto_rawDesc = "" +
 	"\x05level\x18\b \x01(\tB\"\x8a\xb5\x18\x1e\x8a\x01\x05debug\x8a\x01\x04info\x8a\x01\x04warn\x8a\x01\x05errorR\x05level\x12\x14\n" +
 	"\x05reset\x18\t \x01(\bR\x05reset\x12\x14\n" +
 	"\x05state\x18\n" +
-	" \x01(\tR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"\x96\x01\n" +
+	" \x01(\tR\x05state\x12\x1f\n" +
+	"\ahold_id\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x96\x01\n" +
 	"\vOutputChunk\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +

@@ -950,7 +950,9 @@ type JobSummary struct {
 	// other jobs.
 	Agent *AgentState `protobuf:"bytes,107,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's limits, group and sequence, if it has any.
-	Flow          *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
+	Flow *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
+	// Why the job is held, newest first, except that a question comes last. It is empty unless the job is held.
+	Holds         []*Hold `protobuf:"bytes,109,rep,name=holds,proto3" json:"holds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1177,6 +1179,13 @@ func (x *JobSummary) GetAgent() *AgentState {
 func (x *JobSummary) GetFlow() *Flow {
 	if x != nil {
 		return x.Flow
+	}
+	return nil
+}
+
+func (x *JobSummary) GetHolds() []*Hold {
+	if x != nil {
+		return x.Holds
 	}
 	return nil
 }
@@ -1746,7 +1755,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\f\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\f\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1862,7 +1871,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"durationMs\x12$\n" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa0\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc6\t\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -1901,7 +1910,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bcost_usd\x18i \x01(\x01R\acostUsd\x12)\n" +
 	"\x03why\x18j \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12*\n" +
 	"\x05agent\x18k \x01(\v2\x14.corvo.v1.AgentStateR\x05agent\x12\"\n" +
-	"\x04flow\x18l \x01(\v2\x0e.corvo.v1.FlowR\x04flowB\r\n" +
+	"\x04flow\x18l \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12$\n" +
+	"\x05holds\x18m \x03(\v2\x0e.corvo.v1.HoldR\x05holdsB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
@@ -1987,6 +1997,7 @@ var file_corvo_v1_search_proto_goTypes = []any{
 	(*ExplainReason)(nil),          // 16: corvo.v1.ExplainReason
 	(*AgentState)(nil),             // 17: corvo.v1.AgentState
 	(*Flow)(nil),                   // 18: corvo.v1.Flow
+	(*Hold)(nil),                   // 19: corvo.v1.Hold
 }
 var file_corvo_v1_search_proto_depIdxs = []int32{
 	12, // 0: corvo.v1.SearchFilter.tags:type_name -> corvo.v1.SearchFilter.TagsEntry
@@ -2023,24 +2034,25 @@ var file_corvo_v1_search_proto_depIdxs = []int32{
 	16, // 31: corvo.v1.JobSummary.why:type_name -> corvo.v1.ExplainReason
 	17, // 32: corvo.v1.JobSummary.agent:type_name -> corvo.v1.AgentState
 	18, // 33: corvo.v1.JobSummary.flow:type_name -> corvo.v1.Flow
-	6,  // 34: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
-	15, // 35: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
-	14, // 36: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
-	0,  // 37: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
-	11, // 38: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
-	1,  // 39: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
-	9,  // 40: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
-	4,  // 41: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
-	7,  // 42: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
-	2,  // 43: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
-	10, // 44: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
-	5,  // 45: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
-	8,  // 46: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
-	43, // [43:47] is the sub-list for method output_type
-	39, // [39:43] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	19, // 34: corvo.v1.JobSummary.holds:type_name -> corvo.v1.Hold
+	6,  // 35: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
+	15, // 36: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
+	14, // 37: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
+	0,  // 38: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
+	11, // 39: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
+	1,  // 40: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
+	9,  // 41: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
+	4,  // 42: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
+	7,  // 43: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
+	2,  // 44: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
+	10, // 45: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
+	5,  // 46: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
+	8,  // 47: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
+	44, // [44:48] is the sub-list for method output_type
+	40, // [40:44] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_search_proto_init() }
@@ -2050,6 +2062,7 @@ func file_corvo_v1_search_proto_init() {
 	}
 	file_corvo_v1_explain_proto_init()
 	file_corvo_v1_flow_proto_init()
+	file_corvo_v1_hold_proto_init()
 	file_corvo_v1_job_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_search_proto_msgTypes[0].OneofWrappers = []any{}

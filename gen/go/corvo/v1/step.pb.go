@@ -260,8 +260,10 @@ type StepRecord struct {
 	Usage *UsageReport `protobuf:"bytes,24,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The amount in US dollars that is currently reserved for the step.
 	ReservedUsd float64 `protobuf:"fixed64,25,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
-	// True if the cost includes a whole reservation, because a worker lost its lease before it reported the real cost.
+	// True if the cost includes a whole reservation, because the worker did not report the real cost.
 	CostEstimated bool `protobuf:"varint,26,opt,name=cost_estimated,json=costEstimated,proto3" json:"cost_estimated,omitempty"`
+	// The ID of the step's question. Pass it to `ApproveJob` or `RejectJob` to answer the question.
+	HoldId        string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -478,6 +480,13 @@ func (x *StepRecord) GetCostEstimated() bool {
 	return false
 }
 
+func (x *StepRecord) GetHoldId() string {
+	if x != nil {
+		return x.HoldId
+	}
+	return ""
+}
+
 // A change to one step. Set exactly one of `run`, `wait`, `call`, `reserve_usd` and `settle`.
 type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -590,7 +599,8 @@ type StepOutcome struct {
 	Error string `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	// How long the function ran, in milliseconds.
 	DurationMs int64 `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
-	// The tokens and cost that the function used. They count towards the job's usage and its budgets.
+	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
+	// this field, the step's whole reservation is charged.
 	Usage         *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -662,6 +672,7 @@ type StepWait struct {
 	// The names of recorded steps of this job. The first of them to finish completes this step.
 	Steps []string `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
 	// A question that a person answers with `ApproveJob` or `RejectJob`. You cannot combine it with `signals` or `steps`.
+	// If the step was recorded with another question, the update fails with `STEP_CHANGED`.
 	Question string `protobuf:"bytes,3,opt,name=question,proto3" json:"question,omitempty"`
 	// How long to wait, in milliseconds. The default and the maximum are 366 days. With 0, the step takes an unread
 	// signal if there is one, and otherwise times out immediately.
@@ -741,7 +752,8 @@ func (x *StepWait) GetDeadline() *timestamppb.Timestamp {
 type StepCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job to enqueue. A child is always a new job, so it cannot have `unique_key`, `idempotency_key`, `depends_on`,
-	// `chain` or `batch_id`.
+	// `chain` or `batch_id`. It gets its parent's priority and group unless it has its own, and its tags are added to its
+	// parent's. Its cost also counts against its ancestors and their budgets.
 	Job *EnqueueRequest `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
 	Detached      bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
@@ -1544,7 +1556,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcb\a\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xec\a\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -1577,7 +1589,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bdetached\x18\x17 \x01(\bR\bdetached\x12+\n" +
 	"\x05usage\x18\x18 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
-	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\"\xb0\x02\n" +
+	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
+	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\"\xb0\x02\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +

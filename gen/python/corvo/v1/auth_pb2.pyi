@@ -386,6 +386,7 @@ class AuditLog(_message.Message):
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
     SUBJECT_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    DECISION_FIELD_NUMBER: _ClassVar[int]
     id: int
     namespace: str
     principal: str
@@ -397,7 +398,8 @@ class AuditLog(_message.Message):
     created_at: str
     subject: str
     note: str
-    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+    decision: str
+    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class AuditMetadata(_message.Message):
     __slots__ = ()

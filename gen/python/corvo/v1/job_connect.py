@@ -60,7 +60,9 @@ class JobService(Protocol):
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+        held again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -73,20 +75,22 @@ class JobService(Protocol):
 
     async def hold_job(self, request: HoldJobRequest, ctx: RequestContext[HoldJobRequest, HoldJobResponse], /) -> HoldJobResponse:
         """
-        Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def approve_job(self, request: ApproveJobRequest, ctx: RequestContext[ApproveJobRequest, ApproveJobResponse], /) -> ApproveJobResponse:
         """
-        Approves a held job, so that it can run.
+        Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def reject_job(self, request: RejectJobRequest, ctx: RequestContext[RejectJobRequest, RejectJobResponse], /) -> RejectJobResponse:
         """
         Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-        with a new payload, a new checkpoint or a note for the worker.
+        with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+        that answer.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -355,7 +359,9 @@ class JobServiceClient(ConnectClient):
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+        held again.
         """
         return await self.execute_unary(
             request=request,
@@ -402,7 +408,8 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> HoldJobResponse:
         """
-        Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
         """
         return await self.execute_unary(
             request=request,
@@ -425,7 +432,7 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ApproveJobResponse:
         """
-        Approves a held job, so that it can run.
+        Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
         """
         return await self.execute_unary(
             request=request,
@@ -449,7 +456,8 @@ class JobServiceClient(ConnectClient):
     ) -> RejectJobResponse:
         """
         Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-        with a new payload, a new checkpoint or a note for the worker.
+        with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+        that answer.
         """
         return await self.execute_unary(
             request=request,
@@ -582,7 +590,9 @@ class JobServiceSync(Protocol):
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+        held again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -595,20 +605,22 @@ class JobServiceSync(Protocol):
 
     def hold_job(self, request: HoldJobRequest, ctx: RequestContext[HoldJobRequest, HoldJobResponse], /) -> HoldJobResponse:
         """
-        Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def approve_job(self, request: ApproveJobRequest, ctx: RequestContext[ApproveJobRequest, ApproveJobResponse], /) -> ApproveJobResponse:
         """
-        Approves a held job, so that it can run.
+        Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def reject_job(self, request: RejectJobRequest, ctx: RequestContext[RejectJobRequest, RejectJobResponse], /) -> RejectJobResponse:
         """
         Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-        with a new payload, a new checkpoint or a note for the worker.
+        with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+        that answer.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -875,7 +887,9 @@ class JobServiceClientSync(ConnectClientSync):
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+        held again.
         """
         return self.execute_unary(
             request=request,
@@ -922,7 +936,8 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> HoldJobResponse:
         """
-        Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
         """
         return self.execute_unary(
             request=request,
@@ -945,7 +960,7 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ApproveJobResponse:
         """
-        Approves a held job, so that it can run.
+        Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
         """
         return self.execute_unary(
             request=request,
@@ -969,7 +984,8 @@ class JobServiceClientSync(ConnectClientSync):
     ) -> RejectJobResponse:
         """
         Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-        with a new payload, a new checkpoint or a note for the worker.
+        with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+        that answer.
         """
         return self.execute_unary(
             request=request,

@@ -2,6 +2,7 @@ import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
 from corvo.v1 import flow_pb2 as _flow_pb2
+from corvo.v1 import hold_pb2 as _hold_pb2
 from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
@@ -108,6 +109,7 @@ class Job(_message.Message):
     STEP_COUNT_FIELD_NUMBER: _ClassVar[int]
     PARENT_STEP_FIELD_NUMBER: _ClassVar[int]
     SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: JobState
@@ -157,7 +159,8 @@ class Job(_message.Message):
     step_count: int
     parent_step: str
     suspended: bool
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ...) -> None: ...
+    holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ...) -> None: ...
 
 class JobDependency(_message.Message):
     __slots__ = ()
@@ -265,19 +268,21 @@ class ApproveJobRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
-    STEP_FIELD_NUMBER: _ClassVar[int]
+    HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
     note: str
-    step: str
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
+    hold_id: str
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., note: _Optional[str] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class ApproveJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    DECISION_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    decision: str
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class RejectJobRequest(_message.Message):
     __slots__ = ()
@@ -288,7 +293,9 @@ class RejectJobRequest(_message.Message):
     PAYLOAD_JSON_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
-    STEP_FIELD_NUMBER: _ClassVar[int]
+    HOLD_ID_FIELD_NUMBER: _ClassVar[int]
+    FROM_STEP_FIELD_NUMBER: _ClassVar[int]
+    FROM_START_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     request_id: str
     validate_only: bool
@@ -296,14 +303,18 @@ class RejectJobRequest(_message.Message):
     payload_json: str
     checkpoint_json: str
     note: str
-    step: str
-    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., revise: _Optional[bool] = ..., payload_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., note: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
+    hold_id: str
+    from_step: str
+    from_start: bool
+    def __init__(self, job_id: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., revise: _Optional[bool] = ..., payload_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., note: _Optional[str] = ..., hold_id: _Optional[str] = ..., from_step: _Optional[str] = ..., from_start: _Optional[bool] = ...) -> None: ...
 
 class RejectJobResponse(_message.Message):
     __slots__ = ()
     STATUS_FIELD_NUMBER: _ClassVar[int]
+    DECISION_FIELD_NUMBER: _ClassVar[int]
     status: str
-    def __init__(self, status: _Optional[str] = ...) -> None: ...
+    decision: str
+    def __init__(self, status: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class MoveJobRequest(_message.Message):
     __slots__ = ()

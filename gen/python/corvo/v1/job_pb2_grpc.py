@@ -118,7 +118,9 @@ class JobServiceServicer:
     def RetryJob(self, request, context):
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
         scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-        `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+        `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+        holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+        held again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -133,14 +135,15 @@ class JobServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def HoldJob(self, request, context):
-        """Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ApproveJob(self, request, context):
-        """Approves a held job, so that it can run.
+        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -148,7 +151,8 @@ class JobServiceServicer:
 
     def RejectJob(self, request, context):
         """Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-        with a new payload, a new checkpoint or a note for the worker.
+        with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+        that answer.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

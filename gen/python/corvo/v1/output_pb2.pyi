@@ -44,6 +44,7 @@ class OutputEntry(_message.Message):
     LEVEL_FIELD_NUMBER: _ClassVar[int]
     RESET_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     seq: int
     kind: OutputKind
     at: _timestamp_pb2.Timestamp
@@ -54,7 +55,8 @@ class OutputEntry(_message.Message):
     level: str
     reset: bool
     state: str
-    def __init__(self, seq: _Optional[int] = ..., kind: _Optional[_Union[OutputKind, str]] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., step: _Optional[str] = ..., text: _Optional[str] = ..., data_json: _Optional[str] = ..., level: _Optional[str] = ..., reset: _Optional[bool] = ..., state: _Optional[str] = ...) -> None: ...
+    hold_id: str
+    def __init__(self, seq: _Optional[int] = ..., kind: _Optional[_Union[OutputKind, str]] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., step: _Optional[str] = ..., text: _Optional[str] = ..., data_json: _Optional[str] = ..., level: _Optional[str] = ..., reset: _Optional[bool] = ..., state: _Optional[str] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class OutputChunk(_message.Message):
     __slots__ = ()

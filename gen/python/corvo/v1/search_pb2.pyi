@@ -3,6 +3,7 @@ import datetime
 from corvo.options.v1 import options_pb2 as _options_pb2
 from corvo.v1 import explain_pb2 as _explain_pb2
 from corvo.v1 import flow_pb2 as _flow_pb2
+from corvo.v1 import hold_pb2 as _hold_pb2
 from corvo.v1 import job_pb2 as _job_pb2
 from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
@@ -233,6 +234,7 @@ class JobSummary(_message.Message):
     WHY_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: _job_pb2.JobState
@@ -261,7 +263,8 @@ class JobSummary(_message.Message):
     why: _explain_pb2.ExplainReason
     agent: _worker_pb2.AgentState
     flow: _flow_pb2.Flow
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ...) -> None: ...
+    holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ...) -> None: ...
 
 class SearchFulltextRequest(_message.Message):
     __slots__ = ()

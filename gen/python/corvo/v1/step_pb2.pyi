@@ -79,6 +79,7 @@ class StepRecord(_message.Message):
     USAGE_FIELD_NUMBER: _ClassVar[int]
     RESERVED_USD_FIELD_NUMBER: _ClassVar[int]
     COST_ESTIMATED_FIELD_NUMBER: _ClassVar[int]
+    HOLD_ID_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
     state: StepState
@@ -105,7 +106,8 @@ class StepRecord(_message.Message):
     usage: _worker_pb2.UsageReport
     reserved_usd: float
     cost_estimated: bool
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ...) -> None: ...
+    hold_id: str
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()

@@ -243,7 +243,7 @@ export const ApproveJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
   note: { ...noRules, maxLength: 4096, names: 1 },
-  step: { ...noRules, maxLength: 255 },
+  holdId: { ...noRules, maxLength: 64, names: 1 },
 }))();
 
 export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
@@ -252,7 +252,8 @@ export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
   payloadJson: { ...noRules, payload: true, jsonText: true },
   checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
   note: { ...noRules, maxLength: 4096 },
-  step: { ...noRules, maxLength: 255 },
+  holdId: { ...noRules, maxLength: 64, names: 1 },
+  fromStep: { ...noRules, maxLength: 255 },
 }))();
 
 export const MoveJobRequestRules = /*@__PURE__*/ (() => ({
@@ -900,6 +901,7 @@ export const OutputEntryRules = /*@__PURE__*/ (() => ({
   step: { ...noRules, maxLength: 255 },
   dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
   level: { ...noRules, words: ["debug","info","warn","error"] },
+  holdId: { ...noRules, names: 1 },
 }))();
 
 export const StepWriteRules = /*@__PURE__*/ (() => ({

@@ -160,6 +160,7 @@ export interface OutputEntry {
   level?: string;
   reset?: boolean;
   state?: string;
+  hold_id?: string;
 }
 
 export interface PurgeJobsResponse {
@@ -444,6 +445,7 @@ export interface Job {
   step_count?: number;
   parent_step?: string;
   suspended?: boolean;
+  holds?: Hold[];
 }
 
 export interface BulkGetJobsResponse {
@@ -1180,6 +1182,7 @@ export interface AuditLog {
   created_at: string;
   subject?: string;
   note?: string;
+  decision?: string;
 }
 
 export interface EnqueuedJob {
@@ -1255,6 +1258,16 @@ export interface JobArtifact {
   url: string;
 }
 
+export interface Hold {
+  id: string;
+  kind: string;
+  reason?: string;
+  step?: string;
+  policy?: string;
+  amount_usd?: number;
+  created_at?: string;
+}
+
 export interface ExplainReason {
   code?: string;
   message: string;
@@ -1300,6 +1313,7 @@ export interface JobSummary {
   why?: ExplainReason;
   agent?: AgentState;
   flow?: Flow;
+  holds?: Hold[];
 }
 
 export interface JobCount {
@@ -1631,6 +1645,7 @@ export interface StepRecord {
   usage?: UsageReport;
   reserved_usd?: number;
   cost_estimated?: boolean;
+  hold_id?: string;
 }
 
 export interface UnreadSignal {

@@ -63,10 +63,16 @@ const messageRules = new Map([
     const field = queue ? "unique_key" : uniqueKey ? "queue" : "job_id";
     return violation("REQUIRED", field, 'Identify the job either by "job_id", or by both "queue" and "unique_key".');
   }),
-  rule(RejectJobRequestSchema, ({ revise, step, payloadJson, checkpointJson }) => {
-    if (revise && step !== "") return conflict("revise", "step");
-    if (revise || (payloadJson === "" && checkpointJson === "")) return undefined;
-    const field = payloadJson !== "" ? "payload_json" : "checkpoint_json";
+  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson, fromStep, fromStart }) => {
+    if (fromStep !== "" && fromStart) return conflict("from_start", "from_step");
+    const changes = {
+      payload_json: payloadJson,
+      checkpoint_json: checkpointJson,
+      from_step: fromStep,
+      from_start: fromStart,
+    };
+    const field = Object.entries(changes).find(([, value]) => value)?.[0];
+    if (revise || field === undefined) return undefined;
     const remedy = 'Set "revise" to run the job again with this change, or remove the field.';
     return aboutField("INVALID_VALUE", field, `has no effect, because a rejected job does not run again. ${remedy}`);
   }),

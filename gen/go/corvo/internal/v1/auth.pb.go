@@ -155,7 +155,9 @@ type AuditEntry struct {
 	// What was changed.
 	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
 	// Why.
-	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
+	// What the request has decided about a hold.
+	Decision      string `protobuf:"bytes,11,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,6 +258,13 @@ func (x *AuditEntry) GetSubject() string {
 func (x *AuditEntry) GetNote() string {
 	if x != nil {
 		return x.Note
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetDecision() string {
+	if x != nil {
+		return x.Decision
 	}
 	return ""
 }
@@ -431,7 +440,7 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12,\n" +
 	"\rexpires_at_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xa0\x02\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xbc\x02\n" +
 	"\n" +
 	"AuditEntry\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
@@ -446,7 +455,8 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\x05query\x18\b \x01(\tR\x05query\x12\x18\n" +
 	"\asubject\x18\t \x01(\tR\asubject\x12\x12\n" +
 	"\x04note\x18\n" +
-	" \x01(\tR\x04note:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
+	" \x01(\tR\x04note\x12\x1a\n" +
+	"\bdecision\x18\v \x01(\tR\bdecision:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x0fKeysUsedCommand\x12\x1d\n" +
 	"\n" +
 	"key_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +

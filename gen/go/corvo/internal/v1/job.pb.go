@@ -10,6 +10,7 @@ package internalv1
 
 import (
 	_ "corvo.dev/corvo/gen/go/corvo/options/v1"
+	v1 "corvo.dev/corvo/gen/go/corvo/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -33,8 +34,6 @@ type JobDocument struct {
 	ProgressJson []byte `protobuf:"bytes,2,opt,name=progress_json,json=progressJson,proto3" json:"progress_json,omitempty"`
 	// Result of the last ack, JSON text.
 	ResultJson []byte `protobuf:"bytes,3,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// Reason for the hold.
-	HoldReason []byte `protobuf:"bytes,4,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// Failures, oldest first.
 	Failures []*JobFailure `protobuf:"bytes,5,rep,name=failures,proto3" json:"failures,omitempty"`
 	// Total number of failures, including those no longer stored.
@@ -61,10 +60,6 @@ type JobDocument struct {
 	RevisionNote []byte `protobuf:"bytes,28,opt,name=revision_note,json=revisionNote,proto3" json:"revision_note,omitempty"`
 	// Number of revisions.
 	Revisions uint32 `protobuf:"varint,29,opt,name=revisions,proto3" json:"revisions,omitempty"`
-	// Held by a budget: 1 a daily limit or an average, 2 a per-job limit, 3 a reservation that did not fit.
-	BudgetHold uint32 `protobuf:"varint,30,opt,name=budget_hold,json=budgetHold,proto3" json:"budget_hold,omitempty"`
-	// The reservation for which a budget last held the job, in billionths of a dollar.
-	BudgetHoldNanos uint64 `protobuf:"varint,48,opt,name=budget_hold_nanos,json=budgetHoldNanos,proto3" json:"budget_hold_nanos,omitempty"`
 	// 1: a lease was taken from a worker that had not finished, so the worker may still be running.
 	LeaseLost uint32 `protobuf:"varint,31,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
 	// How often workers have released the job.
@@ -73,10 +68,22 @@ type JobDocument struct {
 	ReleaseReason []byte `protobuf:"bytes,33,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
 	// The name of the parent's step that enqueued this job.
 	ParentStep []byte `protobuf:"bytes,38,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
-	// Since when it is held, in Unix milliseconds. 0: it is not.
-	HeldAtMs      uint64 `protobuf:"varint,40,opt,name=held_at_ms,json=heldAtMs,proto3" json:"held_at_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The job's holds, as a `HoldList`. A finished job keeps those that it had when it finished.
+	Holds []byte `protobuf:"bytes,50,opt,name=holds,proto3" json:"holds,omitempty"`
+	// How many hold IDs the job has used.
+	HoldsTotal uint32 `protobuf:"varint,51,opt,name=holds_total,json=holdsTotal,proto3" json:"holds_total,omitempty"`
+	// The index of the log entry that last gave the job a new hold, or made another hold its first.
+	HoldsIndex uint64 `protobuf:"varint,52,opt,name=holds_index,json=holdsIndex,proto3" json:"holds_index,omitempty"`
+	// The step for which a person has approved a reservation that has not been made yet.
+	ApprovedStep []byte `protobuf:"bytes,53,opt,name=approved_step,json=approvedStep,proto3" json:"approved_step,omitempty"`
+	// The amount that was approved for that step, in billionths of a dollar.
+	ApprovedNanos uint64 `protobuf:"varint,54,opt,name=approved_nanos,json=approvedNanos,proto3" json:"approved_nanos,omitempty"`
+	// What a child job knows about its ancestors, as a `Lineage`.
+	Lineage []byte `protobuf:"bytes,55,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	// The keys of the limits for which a reservation last held the job, one on each line.
+	ExceededLimits []byte `protobuf:"bytes,56,opt,name=exceeded_limits,json=exceededLimits,proto3" json:"exceeded_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobDocument) Reset() {
@@ -126,13 +133,6 @@ func (x *JobDocument) GetProgressJson() []byte {
 func (x *JobDocument) GetResultJson() []byte {
 	if x != nil {
 		return x.ResultJson
-	}
-	return nil
-}
-
-func (x *JobDocument) GetHoldReason() []byte {
-	if x != nil {
-		return x.HoldReason
 	}
 	return nil
 }
@@ -228,20 +228,6 @@ func (x *JobDocument) GetRevisions() uint32 {
 	return 0
 }
 
-func (x *JobDocument) GetBudgetHold() uint32 {
-	if x != nil {
-		return x.BudgetHold
-	}
-	return 0
-}
-
-func (x *JobDocument) GetBudgetHoldNanos() uint64 {
-	if x != nil {
-		return x.BudgetHoldNanos
-	}
-	return 0
-}
-
 func (x *JobDocument) GetLeaseLost() uint32 {
 	if x != nil {
 		return x.LeaseLost
@@ -270,9 +256,225 @@ func (x *JobDocument) GetParentStep() []byte {
 	return nil
 }
 
-func (x *JobDocument) GetHeldAtMs() uint64 {
+func (x *JobDocument) GetHolds() []byte {
 	if x != nil {
-		return x.HeldAtMs
+		return x.Holds
+	}
+	return nil
+}
+
+func (x *JobDocument) GetHoldsTotal() uint32 {
+	if x != nil {
+		return x.HoldsTotal
+	}
+	return 0
+}
+
+func (x *JobDocument) GetHoldsIndex() uint64 {
+	if x != nil {
+		return x.HoldsIndex
+	}
+	return 0
+}
+
+func (x *JobDocument) GetApprovedStep() []byte {
+	if x != nil {
+		return x.ApprovedStep
+	}
+	return nil
+}
+
+func (x *JobDocument) GetApprovedNanos() uint64 {
+	if x != nil {
+		return x.ApprovedNanos
+	}
+	return 0
+}
+
+func (x *JobDocument) GetLineage() []byte {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *JobDocument) GetExceededLimits() []byte {
+	if x != nil {
+		return x.ExceededLimits
+	}
+	return nil
+}
+
+// What has happened to the descendants of a job while it was unfinished.
+type Descendants struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Their cost in billionths of a dollar.
+	CostNanos float64 `protobuf:"fixed64,1,opt,name=cost_nanos,json=costNanos,proto3" json:"cost_nanos,omitempty"`
+	// How many of their holds needed a decision, and were not approved.
+	UndecidedHolds uint32 `protobuf:"varint,2,opt,name=undecided_holds,json=undecidedHolds,proto3" json:"undecided_holds,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Descendants) Reset() {
+	*x = Descendants{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Descendants) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Descendants) ProtoMessage() {}
+
+func (x *Descendants) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Descendants.ProtoReflect.Descriptor instead.
+func (*Descendants) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Descendants) GetCostNanos() float64 {
+	if x != nil {
+		return x.CostNanos
+	}
+	return 0
+}
+
+func (x *Descendants) GetUndecidedHolds() uint32 {
+	if x != nil {
+		return x.UndecidedHolds
+	}
+	return 0
+}
+
+// The holds of a job.
+type HoldList struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The holds in the order of `corvo.v1.Job.holds`.
+	Holds         []*v1.Hold `protobuf:"bytes,1,rep,name=holds,proto3" json:"holds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldList) Reset() {
+	*x = HoldList{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldList) ProtoMessage() {}
+
+func (x *HoldList) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldList.ProtoReflect.Descriptor instead.
+func (*HoldList) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *HoldList) GetHolds() []*v1.Hold {
+	if x != nil {
+		return x.Holds
+	}
+	return nil
+}
+
+// What the cost of a child job counts against, apart from its own limits. It never changes.
+type Lineage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sequence numbers of the ancestors that were unfinished when the job was added, outermost first.
+	Ancestors []float64 `protobuf:"fixed64,1,rep,packed,name=ancestors,proto3" json:"ancestors,omitempty"`
+	// The full names of the ancestors' queues.
+	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
+	// The ancestors' tags that a descendant has replaced, each as both `key:value` and `key=value`.
+	Tags []string `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`
+	// The lowest `max_cost_usd` of the ancestors in billionths of a dollar, or 0 if none of them has one.
+	MaxCostNanos  float64 `protobuf:"fixed64,4,opt,name=max_cost_nanos,json=maxCostNanos,proto3" json:"max_cost_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Lineage) GetAncestors() []float64 {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
+func (x *Lineage) GetQueues() []string {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+func (x *Lineage) GetTags() []string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *Lineage) GetMaxCostNanos() float64 {
+	if x != nil {
+		return x.MaxCostNanos
 	}
 	return 0
 }
@@ -302,7 +504,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +516,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +529,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -409,7 +611,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +623,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +636,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -531,7 +733,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -543,7 +745,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -556,7 +758,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -698,7 +900,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +912,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +925,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -744,14 +946,12 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xa7\a\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xf8\a\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
 	"\vresult_json\x18\x03 \x01(\fR\n" +
-	"resultJson\x12\x1f\n" +
-	"\vhold_reason\x18\x04 \x01(\fR\n" +
-	"holdReason\x129\n" +
+	"resultJson\x129\n" +
 	"\bfailures\x18\x05 \x03(\v2\x1d.corvo.internal.v1.JobFailureR\bfailures\x12%\n" +
 	"\x0efailures_total\x18\x06 \x01(\rR\rfailuresTotal\x12\x1c\n" +
 	"\tartifacts\x18\a \x03(\fR\tartifacts\x12\x1c\n" +
@@ -765,18 +965,33 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0fiteration_bytes\x18\x1a \x01(\rR\x0eiterationBytes\x128\n" +
 	"\x13attempt_deadline_ms\x18\x1b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x11attemptDeadlineMs\x12#\n" +
 	"\rrevision_note\x18\x1c \x01(\fR\frevisionNote\x12\x1c\n" +
-	"\trevisions\x18\x1d \x01(\rR\trevisions\x12\x1f\n" +
-	"\vbudget_hold\x18\x1e \x01(\rR\n" +
-	"budgetHold\x12*\n" +
-	"\x11budget_hold_nanos\x180 \x01(\x04R\x0fbudgetHoldNanos\x12\x1d\n" +
+	"\trevisions\x18\x1d \x01(\rR\trevisions\x12\x1d\n" +
 	"\n" +
 	"lease_lost\x18\x1f \x01(\rR\tleaseLost\x12\x1a\n" +
 	"\breleases\x18  \x01(\rR\breleases\x12%\n" +
 	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12\x1f\n" +
 	"\vparent_step\x18& \x01(\fR\n" +
-	"parentStep\x12&\n" +
+	"parentStep\x12\x14\n" +
+	"\x05holds\x182 \x01(\fR\x05holds\x12\x1f\n" +
+	"\vholds_total\x183 \x01(\rR\n" +
+	"holdsTotal\x12\x1f\n" +
+	"\vholds_index\x184 \x01(\x04R\n" +
+	"holdsIndex\x12#\n" +
+	"\rapproved_step\x185 \x01(\fR\fapprovedStep\x12%\n" +
+	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
+	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
+	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
+	"\vDescendants\x12\x1d\n" +
 	"\n" +
-	"held_at_ms\x18( \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bheldAtMs:\x06\x9a\xb5\x18\x02\b\x01\"\xff\x01\n" +
+	"cost_nanos\x18\x01 \x01(\x01R\tcostNanos\x12'\n" +
+	"\x0fundecided_holds\x18\x02 \x01(\rR\x0eundecidedHolds:\x06\x9a\xb5\x18\x02\b\x01\"0\n" +
+	"\bHoldList\x12$\n" +
+	"\x05holds\x18\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\"y\n" +
+	"\aLineage\x12\x1c\n" +
+	"\tancestors\x18\x01 \x03(\x01R\tancestors\x12\x16\n" +
+	"\x06queues\x18\x02 \x03(\tR\x06queues\x12\x12\n" +
+	"\x04tags\x18\x03 \x03(\tR\x04tags\x12$\n" +
+	"\x0emax_cost_nanos\x18\x04 \x01(\x01R\fmaxCostNanos\"\xff\x01\n" +
 	"\x0fIterationRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1c\n" +
 	"\titeration\x18\x02 \x01(\rR\titeration\x12\x16\n" +
@@ -836,22 +1051,27 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
-	(*IterationRecord)(nil), // 1: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 2: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 3: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 4: corvo.internal.v1.OwnedRecord
+	(*Descendants)(nil),     // 1: corvo.internal.v1.Descendants
+	(*HoldList)(nil),        // 2: corvo.internal.v1.HoldList
+	(*Lineage)(nil),         // 3: corvo.internal.v1.Lineage
+	(*IterationRecord)(nil), // 4: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 5: corvo.internal.v1.JobFailure
+	(*ArchivedJob)(nil),     // 6: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 7: corvo.internal.v1.OwnedRecord
+	(*v1.Hold)(nil),         // 8: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	2, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	4, // 1: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	5, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	8, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	7, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_proto_init() }
@@ -865,7 +1085,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -69,17 +69,21 @@ type JobServiceClient interface {
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-	// `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+	// held again.
 	RetryJob(context.Context, *connect.Request[v1.RetryJobRequest]) (*connect.Response[v1.RetryJobResponse], error)
 	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
 	// is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
-	// Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
 	HoldJob(context.Context, *connect.Request[v1.HoldJobRequest]) (*connect.Response[v1.HoldJobResponse], error)
-	// Approves a held job, so that it can run.
+	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *connect.Request[v1.ApproveJobRequest]) (*connect.Response[v1.ApproveJobResponse], error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker.
+	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+	// that answer.
 	RejectJob(context.Context, *connect.Request[v1.RejectJobRequest]) (*connect.Response[v1.RejectJobResponse], error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(context.Context, *connect.Request[v1.MoveJobRequest]) (*connect.Response[v1.MoveJobResponse], error)
@@ -254,17 +258,21 @@ type JobServiceHandler interface {
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-	// `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+	// held again.
 	RetryJob(context.Context, *connect.Request[v1.RetryJobRequest]) (*connect.Response[v1.RetryJobResponse], error)
 	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
 	// is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
-	// Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
 	HoldJob(context.Context, *connect.Request[v1.HoldJobRequest]) (*connect.Response[v1.HoldJobResponse], error)
-	// Approves a held job, so that it can run.
+	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *connect.Request[v1.ApproveJobRequest]) (*connect.Response[v1.ApproveJobResponse], error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker.
+	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+	// that answer.
 	RejectJob(context.Context, *connect.Request[v1.RejectJobRequest]) (*connect.Response[v1.RejectJobResponse], error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(context.Context, *connect.Request[v1.MoveJobRequest]) (*connect.Response[v1.MoveJobResponse], error)

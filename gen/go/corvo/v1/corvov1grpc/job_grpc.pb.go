@@ -51,17 +51,21 @@ type JobServiceClient interface {
 	BulkGetJobs(ctx context.Context, in *BulkGetJobsRequest, opts ...grpc.CallOption) (*BulkGetJobsResponse, error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-	// `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+	// held again.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
 	// is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(ctx context.Context, in *CancelJobRequest, opts ...grpc.CallOption) (*CancelJobResponse, error)
-	// Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
 	HoldJob(ctx context.Context, in *HoldJobRequest, opts ...grpc.CallOption) (*HoldJobResponse, error)
-	// Approves a held job, so that it can run.
+	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(ctx context.Context, in *ApproveJobRequest, opts ...grpc.CallOption) (*ApproveJobResponse, error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker.
+	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+	// that answer.
 	RejectJob(ctx context.Context, in *RejectJobRequest, opts ...grpc.CallOption) (*RejectJobResponse, error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(ctx context.Context, in *MoveJobRequest, opts ...grpc.CallOption) (*MoveJobResponse, error)
@@ -208,17 +212,21 @@ type JobServiceServer interface {
 	BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
 	// scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails with
-	// `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its unique key.
+	// `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
+	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
+	// held again.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
 	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
 	// is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(context.Context, *CancelJobRequest) (*CancelJobResponse, error)
-	// Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
+	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
 	HoldJob(context.Context, *HoldJobRequest) (*HoldJobResponse, error)
-	// Approves a held job, so that it can run.
+	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *ApproveJobRequest) (*ApproveJobResponse, error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker.
+	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
+	// that answer.
 	RejectJob(context.Context, *RejectJobRequest) (*RejectJobResponse, error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(context.Context, *MoveJobRequest) (*MoveJobResponse, error)

@@ -39,6 +39,7 @@ class AuditEntry(_message.Message):
     QUERY_FIELD_NUMBER: _ClassVar[int]
     SUBJECT_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    DECISION_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     principal: str
     role: str
@@ -49,7 +50,8 @@ class AuditEntry(_message.Message):
     query: str
     subject: str
     note: str
-    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+    decision: str
+    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ..., decision: _Optional[str] = ...) -> None: ...
 
 class KeysUsedCommand(_message.Message):
     __slots__ = ()

@@ -1,4 +1,5 @@
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import hold_pb2 as _hold_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
@@ -12,7 +13,6 @@ class JobDocument(_message.Message):
     CHECKPOINT_JSON_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_JSON_FIELD_NUMBER: _ClassVar[int]
     RESULT_JSON_FIELD_NUMBER: _ClassVar[int]
-    HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
     FAILURES_FIELD_NUMBER: _ClassVar[int]
     FAILURES_TOTAL_FIELD_NUMBER: _ClassVar[int]
     ARTIFACTS_FIELD_NUMBER: _ClassVar[int]
@@ -26,17 +26,20 @@ class JobDocument(_message.Message):
     ATTEMPT_DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
     REVISION_NOTE_FIELD_NUMBER: _ClassVar[int]
     REVISIONS_FIELD_NUMBER: _ClassVar[int]
-    BUDGET_HOLD_FIELD_NUMBER: _ClassVar[int]
-    BUDGET_HOLD_NANOS_FIELD_NUMBER: _ClassVar[int]
     LEASE_LOST_FIELD_NUMBER: _ClassVar[int]
     RELEASES_FIELD_NUMBER: _ClassVar[int]
     RELEASE_REASON_FIELD_NUMBER: _ClassVar[int]
     PARENT_STEP_FIELD_NUMBER: _ClassVar[int]
-    HELD_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_TOTAL_FIELD_NUMBER: _ClassVar[int]
+    HOLDS_INDEX_FIELD_NUMBER: _ClassVar[int]
+    APPROVED_STEP_FIELD_NUMBER: _ClassVar[int]
+    APPROVED_NANOS_FIELD_NUMBER: _ClassVar[int]
+    LINEAGE_FIELD_NUMBER: _ClassVar[int]
+    EXCEEDED_LIMITS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
     result_json: bytes
-    hold_reason: bytes
     failures: _containers.RepeatedCompositeFieldContainer[JobFailure]
     failures_total: int
     artifacts: _containers.RepeatedScalarFieldContainer[bytes]
@@ -50,14 +53,44 @@ class JobDocument(_message.Message):
     attempt_deadline_ms: int
     revision_note: bytes
     revisions: int
-    budget_hold: int
-    budget_hold_nanos: int
     lease_lost: int
     releases: int
     release_reason: bytes
     parent_step: bytes
-    held_at_ms: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., budget_hold: _Optional[int] = ..., budget_hold_nanos: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., held_at_ms: _Optional[int] = ...) -> None: ...
+    holds: bytes
+    holds_total: int
+    holds_index: int
+    approved_step: bytes
+    approved_nanos: int
+    lineage: bytes
+    exceeded_limits: bytes
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ...) -> None: ...
+
+class Descendants(_message.Message):
+    __slots__ = ()
+    COST_NANOS_FIELD_NUMBER: _ClassVar[int]
+    UNDECIDED_HOLDS_FIELD_NUMBER: _ClassVar[int]
+    cost_nanos: float
+    undecided_holds: int
+    def __init__(self, cost_nanos: _Optional[float] = ..., undecided_holds: _Optional[int] = ...) -> None: ...
+
+class HoldList(_message.Message):
+    __slots__ = ()
+    HOLDS_FIELD_NUMBER: _ClassVar[int]
+    holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
+    def __init__(self, holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ...) -> None: ...
+
+class Lineage(_message.Message):
+    __slots__ = ()
+    ANCESTORS_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    TAGS_FIELD_NUMBER: _ClassVar[int]
+    MAX_COST_NANOS_FIELD_NUMBER: _ClassVar[int]
+    ancestors: _containers.RepeatedScalarFieldContainer[float]
+    queues: _containers.RepeatedScalarFieldContainer[str]
+    tags: _containers.RepeatedScalarFieldContainer[str]
+    max_cost_nanos: float
+    def __init__(self, ancestors: _Optional[_Iterable[float]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_nanos: _Optional[float] = ...) -> None: ...
 
 class IterationRecord(_message.Message):
     __slots__ = ()

@@ -28,7 +28,8 @@ export const file_corvo_v1_bulk: GenFile = /*@__PURE__*/
 export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   /**
    * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-   * `reject`.
+   * `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were selected or
+   * previewed. They never answer a question or grant a reservation.
    *
    * @generated from field: string action = 1;
    */

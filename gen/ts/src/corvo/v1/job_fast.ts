@@ -332,8 +332,8 @@ export class ApproveJobRequestReader extends Reader {
   validateOnly = false;
   noteStart = 0;
   noteEnd = 0;
-  stepStart = 0;
-  stepEnd = 0;
+  holdIdStart = 0;
+  holdIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -347,8 +347,8 @@ export class ApproveJobRequestReader extends Reader {
     this.validateOnly = false;
     this.noteStart = 0;
     this.noteEnd = 0;
-    this.stepStart = 0;
-    this.stepEnd = 0;
+    this.holdIdStart = 0;
+    this.holdIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -425,7 +425,7 @@ export class ApproveJobRequestReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
-        case 124: {
+        case 125: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -438,9 +438,9 @@ export class ApproveJobRequestReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.stepEnd !== 0) this.hasUnknown = true;
-          this.stepStart = pos;
-          this.stepEnd = pos += n;
+          if (this.holdIdEnd !== 0) this.hasUnknown = true;
+          this.holdIdStart = pos;
+          this.holdIdEnd = pos += n;
           break;
         }
         case 190: {
@@ -474,7 +474,7 @@ export const ApproveJobRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   note: 986,
-  step: 994,
+  holdId: 1002,
 } as const;
 
 /** What `encodeApproveJobRequest` writes. What is absent or zero is not written. */
@@ -483,7 +483,7 @@ export interface ApproveJobRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   note?: string | Uint8Array;
-  step?: string | Uint8Array;
+  holdId?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.ApproveJobRequest, without a length before them. */
@@ -491,7 +491,7 @@ export function encodeApproveJobRequest(w: Writer, init: ApproveJobRequestInit):
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
-  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 994, init.step);
+  if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 1002, init.holdId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -509,8 +509,11 @@ export class RejectJobRequestReader extends Reader {
   checkpointJsonEnd = 0;
   noteStart = 0;
   noteEnd = 0;
-  stepStart = 0;
-  stepEnd = 0;
+  holdIdStart = 0;
+  holdIdEnd = 0;
+  fromStepStart = 0;
+  fromStepEnd = 0;
+  fromStart = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -529,8 +532,11 @@ export class RejectJobRequestReader extends Reader {
     this.checkpointJsonEnd = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
-    this.stepStart = 0;
-    this.stepEnd = 0;
+    this.holdIdStart = 0;
+    this.holdIdEnd = 0;
+    this.fromStepStart = 0;
+    this.fromStepEnd = 0;
+    this.fromStart = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -659,7 +665,7 @@ export class RejectJobRequestReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
-        case 124: {
+        case 125: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -672,9 +678,43 @@ export class RejectJobRequestReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.stepEnd !== 0) this.hasUnknown = true;
-          this.stepStart = pos;
-          this.stepEnd = pos += n;
+          if (this.holdIdEnd !== 0) this.hasUnknown = true;
+          this.holdIdStart = pos;
+          this.holdIdEnd = pos += n;
+          break;
+        }
+        case 126: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fromStepEnd !== 0) this.hasUnknown = true;
+          this.fromStepStart = pos;
+          this.fromStepEnd = pos += n;
+          break;
+        }
+        case 127: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.fromStart = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.fromStart = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
           break;
         }
         case 190: {
@@ -711,7 +751,9 @@ export const RejectJobRequestTag = {
   payloadJson: 970,
   checkpointJson: 978,
   note: 986,
-  step: 994,
+  holdId: 1002,
+  fromStep: 1010,
+  fromStart: 1016,
 } as const;
 
 /** What `encodeRejectJobRequest` writes. What is absent or zero is not written. */
@@ -723,7 +765,9 @@ export interface RejectJobRequestInit {
   payloadJson?: string | Uint8Array;
   checkpointJson?: string | Uint8Array;
   note?: string | Uint8Array;
-  step?: string | Uint8Array;
+  holdId?: string | Uint8Array;
+  fromStep?: string | Uint8Array;
+  fromStart?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RejectJobRequest, without a length before them. */
@@ -734,7 +778,9 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
   if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 970, init.payloadJson);
   if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 978, init.checkpointJson);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
-  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 994, init.step);
+  if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 1002, init.holdId);
+  if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 1010, init.fromStep);
+  if (init.fromStart !== undefined && init.fromStart) putBool(w, 1016, init.fromStart);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -31,6 +31,8 @@ export class OutputEntryReader extends Reader {
   reset = false;
   stateStart = 0;
   stateEnd = 0;
+  holdIdStart = 0;
+  holdIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -56,6 +58,8 @@ export class OutputEntryReader extends Reader {
     this.reset = false;
     this.stateStart = 0;
     this.stateEnd = 0;
+    this.holdIdStart = 0;
+    this.holdIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -246,6 +250,24 @@ export class OutputEntryReader extends Reader {
           this.stateEnd = pos += n;
           break;
         }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdIdEnd !== 0) this.hasUnknown = true;
+          this.holdIdStart = pos;
+          this.holdIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -266,6 +288,7 @@ export const OutputEntryTag = {
   level: 66,
   reset: 72,
   state: 82,
+  holdId: 90,
 } as const;
 
 /** What `encodeOutputEntry` writes. What is absent or zero is not written. */
@@ -280,6 +303,7 @@ export interface OutputEntryInit {
   level?: string | Uint8Array;
   reset?: boolean;
   state?: string | Uint8Array;
+  holdId?: string | Uint8Array;
 }
 
 let atOfOutputEntry = 0;
@@ -299,4 +323,5 @@ export function encodeOutputEntry(w: Writer, init: OutputEntryInit): void {
   if (init.level !== undefined && init.level.length > 0) putStringOrBytes(w, 66, init.level);
   if (init.reset !== undefined && init.reset) putBool(w, 72, init.reset);
   if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 82, init.state);
+  if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 90, init.holdId);
 }

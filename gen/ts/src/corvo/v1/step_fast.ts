@@ -63,6 +63,8 @@ export class StepRecordReader extends Reader {
   hasUsage = false;
   reservedUsd = -0;
   costEstimated = false;
+  holdIdStart = 0;
+  holdIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -112,6 +114,8 @@ export class StepRecordReader extends Reader {
     this.hasUsage = false;
     this.reservedUsd = 0;
     this.costEstimated = false;
+    this.holdIdStart = 0;
+    this.holdIdEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -578,6 +582,24 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 27: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdIdEnd !== 0) this.hasUnknown = true;
+          this.holdIdStart = pos;
+          this.holdIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -615,6 +637,7 @@ export const StepRecordTag = {
   usage: 194,
   reservedUsd: 201,
   costEstimated: 208,
+  holdId: 218,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -645,6 +668,7 @@ export interface StepRecordInit {
   usage?: UsageReportInit;
   reservedUsd?: number;
   costEstimated?: boolean;
+  holdId?: string | Uint8Array;
 }
 
 let startedAtOfStepRecord = 0;
@@ -695,6 +719,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   }
   if (init.reservedUsd !== undefined && (init.reservedUsd !== 0 || Object.is(init.reservedUsd, -0))) putDouble(w, 201, init.reservedUsd);
   if (init.costEstimated !== undefined && init.costEstimated) putBool(w, 208, init.costEstimated);
+  if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 218, init.holdId);
 }
 
 /** Reads corvo.v1.StepWrite. */

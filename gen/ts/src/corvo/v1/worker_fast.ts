@@ -1023,6 +1023,8 @@ export class EnqueueRequestReader extends Reader {
   scheduleSlotMs = -0;
   scheduleSlotMsLo = -0;
   scheduleSlotMsHi = -0;
+  importedHoldStart = 0;
+  importedHoldEnd = 0;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1112,6 +1114,8 @@ export class EnqueueRequestReader extends Reader {
     this.scheduleSlotMs = 0;
     this.scheduleSlotMsLo = 0;
     this.scheduleSlotMsHi = 0;
+    this.importedHoldStart = 0;
+    this.importedHoldEnd = 0;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1817,6 +1821,24 @@ export class EnqueueRequestReader extends Reader {
           }
           break;
         }
+        case 138: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedHoldEnd !== 0) this.hasUnknown = true;
+          this.importedHoldStart = pos;
+          this.importedHoldEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -1861,6 +1883,7 @@ export const EnqueueRequestTag = {
   traceparent: 1026,
   scheduleId: 1034,
   scheduleSlotMs: 1040,
+  importedHold: 1106,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1901,6 +1924,7 @@ export interface EnqueueRequestInit {
   traceparent?: string | Uint8Array;
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
+  importedHold?: string | Uint8Array;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -1984,6 +2008,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   }
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
+  if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6504,6 +6529,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   scheduleSlotMs = -0;
   scheduleSlotMsLo = -0;
   scheduleSlotMsHi = -0;
+  importedHoldStart = 0;
+  importedHoldEnd = 0;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -6593,6 +6620,8 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.scheduleSlotMs = 0;
     this.scheduleSlotMsLo = 0;
     this.scheduleSlotMsHi = 0;
+    this.importedHoldStart = 0;
+    this.importedHoldEnd = 0;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -7285,6 +7314,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           }
           break;
         }
+        case 138: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedHoldEnd !== 0) this.hasUnknown = true;
+          this.importedHoldStart = pos;
+          this.importedHoldEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
@@ -7334,6 +7381,7 @@ export const LifecycleEnqueueItemTag = {
   traceparent: 1026,
   scheduleId: 1034,
   scheduleSlotMs: 1040,
+  importedHold: 1106,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -7374,6 +7422,7 @@ export interface LifecycleEnqueueItemInit {
   traceparent?: string | Uint8Array;
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
+  importedHold?: string | Uint8Array;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -7452,6 +7501,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   }
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
+  if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

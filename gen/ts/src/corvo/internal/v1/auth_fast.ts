@@ -278,6 +278,8 @@ export class AuditEntryReader extends Reader {
   subjectEnd = 0;
   noteStart = 0;
   noteEnd = 0;
+  decisionStart = 0;
+  decisionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -302,6 +304,8 @@ export class AuditEntryReader extends Reader {
     this.subjectEnd = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
+    this.decisionStart = 0;
+    this.decisionEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -492,6 +496,24 @@ export class AuditEntryReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.decisionEnd !== 0) this.hasUnknown = true;
+          this.decisionStart = pos;
+          this.decisionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -512,6 +534,7 @@ export const AuditEntryTag = {
   query: 66,
   subject: 74,
   note: 82,
+  decision: 90,
 } as const;
 
 /** What `encodeAuditEntry` writes. What is absent or zero is not written. */
@@ -526,6 +549,7 @@ export interface AuditEntryInit {
   query?: string | Uint8Array;
   subject?: string | Uint8Array;
   note?: string | Uint8Array;
+  decision?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.AuditEntry, without a length before them. */
@@ -540,6 +564,7 @@ export function encodeAuditEntry(w: Writer, init: AuditEntryInit): void {
   if (init.query !== undefined && init.query.length > 0) putStringOrBytes(w, 66, init.query);
   if (init.subject !== undefined && init.subject.length > 0) putStringOrBytes(w, 74, init.subject);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 82, init.note);
+  if (init.decision !== undefined && init.decision.length > 0) putStringOrBytes(w, 90, init.decision);
 }
 
 /** Reads corvo.internal.v1.KeysUsedCommand. */

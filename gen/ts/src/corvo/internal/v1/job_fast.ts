@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, doubleAt, endMessage, grown, putDouble, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -16,8 +16,6 @@ export class JobDocumentReader extends Reader {
   progressJsonEnd = 0;
   resultJsonStart = 0;
   resultJsonEnd = 0;
-  holdReasonStart = 0;
-  holdReasonEnd = 0;
   failuresCount = 0;
   failuresStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   failuresEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -42,19 +40,27 @@ export class JobDocumentReader extends Reader {
   revisionNoteStart = 0;
   revisionNoteEnd = 0;
   revisions = -0;
-  budgetHold = -0;
-  budgetHoldNanos = -0;
-  budgetHoldNanosLo = -0;
-  budgetHoldNanosHi = -0;
   leaseLost = -0;
   releases = -0;
   releaseReasonStart = 0;
   releaseReasonEnd = 0;
   parentStepStart = 0;
   parentStepEnd = 0;
-  heldAtMs = -0;
-  heldAtMsLo = -0;
-  heldAtMsHi = -0;
+  holdsStart = 0;
+  holdsEnd = 0;
+  holdsTotal = -0;
+  holdsIndex = -0;
+  holdsIndexLo = -0;
+  holdsIndexHi = -0;
+  approvedStepStart = 0;
+  approvedStepEnd = 0;
+  approvedNanos = -0;
+  approvedNanosLo = -0;
+  approvedNanosHi = -0;
+  lineageStart = 0;
+  lineageEnd = 0;
+  exceededLimitsStart = 0;
+  exceededLimitsEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -67,8 +73,6 @@ export class JobDocumentReader extends Reader {
     this.progressJsonEnd = 0;
     this.resultJsonStart = 0;
     this.resultJsonEnd = 0;
-    this.holdReasonStart = 0;
-    this.holdReasonEnd = 0;
     this.failuresCount = 0;
     this.failuresTotal = 0;
     this.artifactsCount = 0;
@@ -89,19 +93,27 @@ export class JobDocumentReader extends Reader {
     this.revisionNoteStart = 0;
     this.revisionNoteEnd = 0;
     this.revisions = 0;
-    this.budgetHold = 0;
-    this.budgetHoldNanos = 0;
-    this.budgetHoldNanosLo = 0;
-    this.budgetHoldNanosHi = 0;
     this.leaseLost = 0;
     this.releases = 0;
     this.releaseReasonStart = 0;
     this.releaseReasonEnd = 0;
     this.parentStepStart = 0;
     this.parentStepEnd = 0;
-    this.heldAtMs = 0;
-    this.heldAtMsLo = 0;
-    this.heldAtMsHi = 0;
+    this.holdsStart = 0;
+    this.holdsEnd = 0;
+    this.holdsTotal = 0;
+    this.holdsIndex = 0;
+    this.holdsIndexLo = 0;
+    this.holdsIndexHi = 0;
+    this.approvedStepStart = 0;
+    this.approvedStepEnd = 0;
+    this.approvedNanos = 0;
+    this.approvedNanosLo = 0;
+    this.approvedNanosHi = 0;
+    this.lineageStart = 0;
+    this.lineageEnd = 0;
+    this.exceededLimitsStart = 0;
+    this.exceededLimitsEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -171,24 +183,6 @@ export class JobDocumentReader extends Reader {
           if (this.resultJsonEnd !== 0) this.hasUnknown = true;
           this.resultJsonStart = pos;
           this.resultJsonEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.holdReasonEnd !== 0) this.hasUnknown = true;
-          this.holdReasonStart = pos;
-          this.holdReasonEnd = pos += n;
           break;
         }
         case 5: {
@@ -420,25 +414,10 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
-        case 30: {
+        case 31: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1024) !== 0) this.hasUnknown = true;
           seen |= 1024;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.budgetHold = b;
-          } else {
-            this.pos = pos;
-            this.budgetHold = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 31: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -452,8 +431,8 @@ export class JobDocumentReader extends Reader {
         }
         case 32: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8192) !== 0) this.hasUnknown = true;
-          seen |= 8192;
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -501,42 +480,129 @@ export class JobDocumentReader extends Reader {
           this.parentStepEnd = pos += n;
           break;
         }
-        case 40: {
+        case 50: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.holdsEnd !== 0) this.hasUnknown = true;
+          this.holdsStart = pos;
+          this.holdsEnd = pos += n;
+          break;
+        }
+        case 51: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.holdsTotal = b;
+          } else {
+            this.pos = pos;
+            this.holdsTotal = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 52: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.holdsIndex = this.holdsIndexLo = short >> 2;
+            this.holdsIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.holdsIndex = this.hi * 4294967296 + this.lo;
+            this.holdsIndexLo = this.lo;
+            this.holdsIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 53: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.approvedStepEnd !== 0) this.hasUnknown = true;
+          this.approvedStepStart = pos;
+          this.approvedStepEnd = pos += n;
+          break;
+        }
+        case 54: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16384) !== 0) this.hasUnknown = true;
           seen |= 16384;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
-            this.heldAtMs = this.heldAtMsLo = short >> 2;
-            this.heldAtMsHi = 0;
+            this.approvedNanos = this.approvedNanosLo = short >> 2;
+            this.approvedNanosHi = 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.heldAtMs = this.hi * 4294967296 + this.lo;
-            this.heldAtMsLo = this.lo;
-            this.heldAtMsHi = this.hi;
+            this.approvedNanos = this.hi * 4294967296 + this.lo;
+            this.approvedNanosLo = this.lo;
+            this.approvedNanosHi = this.hi;
             pos = this.pos;
           }
           break;
         }
-        case 48: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.budgetHoldNanos = this.budgetHoldNanosLo = short >> 2;
-            this.budgetHoldNanosHi = 0;
+        case 55: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
           } else {
             this.pos = pos;
-            this.varint64();
-            this.budgetHoldNanos = this.hi * 4294967296 + this.lo;
-            this.budgetHoldNanosLo = this.lo;
-            this.budgetHoldNanosHi = this.hi;
+            n = this.varint32();
             pos = this.pos;
           }
+          if (n > end - pos) truncated(pos);
+          if (this.lineageEnd !== 0) this.hasUnknown = true;
+          this.lineageStart = pos;
+          this.lineageEnd = pos += n;
+          break;
+        }
+        case 56: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.exceededLimitsEnd !== 0) this.hasUnknown = true;
+          this.exceededLimitsStart = pos;
+          this.exceededLimitsEnd = pos += n;
           break;
         }
         default:
@@ -553,7 +619,6 @@ export const JobDocumentTag = {
   checkpointJson: 10,
   progressJson: 18,
   resultJson: 26,
-  holdReason: 34,
   failures: 42,
   failuresTotal: 48,
   artifacts: 58,
@@ -567,13 +632,17 @@ export const JobDocumentTag = {
   attemptDeadlineMs: 216,
   revisionNote: 226,
   revisions: 232,
-  budgetHold: 240,
-  budgetHoldNanos: 384,
   leaseLost: 248,
   releases: 256,
   releaseReason: 266,
   parentStep: 306,
-  heldAtMs: 320,
+  holds: 402,
+  holdsTotal: 408,
+  holdsIndex: 416,
+  approvedStep: 426,
+  approvedNanos: 432,
+  lineage: 442,
+  exceededLimits: 450,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -581,7 +650,6 @@ export interface JobDocumentInit {
   checkpointJson?: string | Uint8Array;
   progressJson?: string | Uint8Array;
   resultJson?: string | Uint8Array;
-  holdReason?: string | Uint8Array;
   failures?: readonly JobFailureInit[];
   failuresTotal?: number;
   artifacts?: readonly (string | Uint8Array)[];
@@ -595,13 +663,17 @@ export interface JobDocumentInit {
   attemptDeadlineMs?: number | bigint;
   revisionNote?: string | Uint8Array;
   revisions?: number;
-  budgetHold?: number;
-  budgetHoldNanos?: number | bigint;
   leaseLost?: number;
   releases?: number;
   releaseReason?: string | Uint8Array;
   parentStep?: string | Uint8Array;
-  heldAtMs?: number | bigint;
+  holds?: string | Uint8Array;
+  holdsTotal?: number;
+  holdsIndex?: number | bigint;
+  approvedStep?: string | Uint8Array;
+  approvedNanos?: number | bigint;
+  lineage?: string | Uint8Array;
+  exceededLimits?: string | Uint8Array;
 }
 
 let failuresOfJobDocument = 0;
@@ -610,7 +682,6 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 10, init.checkpointJson);
   if (init.progressJson !== undefined && init.progressJson.length > 0) putStringOrBytes(w, 18, init.progressJson);
   if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 26, init.resultJson);
-  if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 34, init.holdReason);
   if (init.failures !== undefined) {
     for (const one of init.failures) {
       const at = beginMessage(w, 42, failuresOfJobDocument);
@@ -630,13 +701,95 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.attemptDeadlineMs !== undefined && init.attemptDeadlineMs != 0) putInt64OrBigInt(w, 216, init.attemptDeadlineMs);
   if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 226, init.revisionNote);
   if (init.revisions !== undefined && init.revisions !== 0) putUint32(w, 232, init.revisions);
-  if (init.budgetHold !== undefined && init.budgetHold !== 0) putUint32(w, 240, init.budgetHold);
   if (init.leaseLost !== undefined && init.leaseLost !== 0) putUint32(w, 248, init.leaseLost);
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
   if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
-  if (init.heldAtMs !== undefined && init.heldAtMs != 0) putInt64OrBigInt(w, 320, init.heldAtMs);
-  if (init.budgetHoldNanos !== undefined && init.budgetHoldNanos != 0) putInt64OrBigInt(w, 384, init.budgetHoldNanos);
+  if (init.holds !== undefined && init.holds.length > 0) putStringOrBytes(w, 402, init.holds);
+  if (init.holdsTotal !== undefined && init.holdsTotal !== 0) putUint32(w, 408, init.holdsTotal);
+  if (init.holdsIndex !== undefined && init.holdsIndex != 0) putInt64OrBigInt(w, 416, init.holdsIndex);
+  if (init.approvedStep !== undefined && init.approvedStep.length > 0) putStringOrBytes(w, 426, init.approvedStep);
+  if (init.approvedNanos !== undefined && init.approvedNanos != 0) putInt64OrBigInt(w, 432, init.approvedNanos);
+  if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
+  if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
+}
+
+/** Reads corvo.internal.v1.Descendants. */
+export class DescendantsReader extends Reader {
+  costNanos = -0;
+  undecidedHolds = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.costNanos = 0;
+    this.undecidedHolds = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          if (end - pos < 8) truncated(pos);
+          this.costNanos = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undecidedHolds = b;
+          } else {
+            this.pos = pos;
+            this.undecidedHolds = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.Descendants for the put functions. */
+export const DescendantsTag = {
+  costNanos: 9,
+  undecidedHolds: 16,
+} as const;
+
+/** What `encodeDescendants` writes. What is absent or zero is not written. */
+export interface DescendantsInit {
+  costNanos?: number;
+  undecidedHolds?: number;
+}
+
+/** Writes the fields of corvo.internal.v1.Descendants, without a length before them. */
+export function encodeDescendants(w: Writer, init: DescendantsInit): void {
+  if (init.costNanos !== undefined && (init.costNanos !== 0 || Object.is(init.costNanos, -0))) putDouble(w, 9, init.costNanos);
+  if (init.undecidedHolds !== undefined && init.undecidedHolds !== 0) putUint32(w, 16, init.undecidedHolds);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

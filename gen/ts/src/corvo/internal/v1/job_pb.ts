@@ -7,13 +7,15 @@
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../../options/v1/options_pb.js";
+import type { Hold } from "../../v1/hold_pb.js";
+import { file_corvo_v1_hold } from "../../v1/hold_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIuMECgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBITCgtob2xkX3JlYXNvbhgEIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRITCgtidWRnZXRfaG9sZBgeIAEoDRIZChFidWRnZXRfaG9sZF9uYW5vcxgwIAEoBBISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhwKCmhlbGRfYXRfbXMYKCABKARCCIq1GAQyAm1zOgaatRgCCAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIpIFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAw6Bpq1GAIIASJCCgtEZXNjZW5kYW50cxISCgpjb3N0X25hbm9zGAEgASgBEhcKD3VuZGVjaWRlZF9ob2xkcxgCIAEoDToGmrUYAggBIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIqwBCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAw6Bpq1GAIIASKmAwoLQXJjaGl2ZWRKb2ISCwoDc2VxGAEgASgEEhwKCmNyZWF0ZWRfbXMYAiABKARCCIq1GAQyAm1zEg0KBXN0YXRlGAMgASgNEg0KBXF1ZXVlGAQgASgMEg8KB3JlcXVlc3QYBSABKAwSEAoIZG9jdW1lbnQYBiABKAwSDwoHYXR0ZW1wdBgHIAEoDRIcCgpzdGFydGVkX21zGAggASgEQgiKtRgEMgJtcxIaCghlbmRlZF9tcxgJIAEoBEIIirUYBDICbXMSGwoJZmFpbGVkX21zGAogASgEQgiKtRgEMgJtcxIbCglleHBpcmVfbXMYCyABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgMIAEoDBIQCghob3N0bmFtZRgNIAEoDBINCgVmZW5jZRgOIAEoBBITCgtlbmRlZF9pbmRleBgPIAEoBBIRCgluYW1lc3BhY2UYECABKAwSEQoJam9iX2ZsYWdzGBEgASgNEi8KB3JlY29yZHMYFCADKAsyHi5jb3J2by5pbnRlcm5hbC52MS5Pd25lZFJlY29yZDoGmrUYAggBIiwKC093bmVkUmVjb3JkEgwKBGtpbmQYASABKA0SDwoHY29udGVudBgCIAEoDEI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -41,13 +43,6 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: bytes result_json = 3;
    */
   resultJson: Uint8Array;
-
-  /**
-   * Reason for the hold.
-   *
-   * @generated from field: bytes hold_reason = 4;
-   */
-  holdReason: Uint8Array;
 
   /**
    * Failures, oldest first.
@@ -141,20 +136,6 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   revisions: number;
 
   /**
-   * Held by a budget: 1 a daily limit or an average, 2 a per-job limit, 3 a reservation that did not fit.
-   *
-   * @generated from field: uint32 budget_hold = 30;
-   */
-  budgetHold: number;
-
-  /**
-   * The reservation for which a budget last held the job, in billionths of a dollar.
-   *
-   * @generated from field: uint64 budget_hold_nanos = 48;
-   */
-  budgetHoldNanos: bigint;
-
-  /**
    * 1: a lease was taken from a worker that had not finished, so the worker may still be running.
    *
    * @generated from field: uint32 lease_lost = 31;
@@ -183,11 +164,53 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   parentStep: Uint8Array;
 
   /**
-   * Since when it is held, in Unix milliseconds. 0: it is not.
+   * The job's holds, as a `HoldList`. A finished job keeps those that it had when it finished.
    *
-   * @generated from field: uint64 held_at_ms = 40;
+   * @generated from field: bytes holds = 50;
    */
-  heldAtMs: bigint;
+  holds: Uint8Array;
+
+  /**
+   * How many hold IDs the job has used.
+   *
+   * @generated from field: uint32 holds_total = 51;
+   */
+  holdsTotal: number;
+
+  /**
+   * The index of the log entry that last gave the job a new hold, or made another hold its first.
+   *
+   * @generated from field: uint64 holds_index = 52;
+   */
+  holdsIndex: bigint;
+
+  /**
+   * The step for which a person has approved a reservation that has not been made yet.
+   *
+   * @generated from field: bytes approved_step = 53;
+   */
+  approvedStep: Uint8Array;
+
+  /**
+   * The amount that was approved for that step, in billionths of a dollar.
+   *
+   * @generated from field: uint64 approved_nanos = 54;
+   */
+  approvedNanos: bigint;
+
+  /**
+   * What a child job knows about its ancestors, as a `Lineage`.
+   *
+   * @generated from field: bytes lineage = 55;
+   */
+  lineage: Uint8Array;
+
+  /**
+   * The keys of the limits for which a reservation last held the job, one on each line.
+   *
+   * @generated from field: bytes exceeded_limits = 56;
+   */
+  exceededLimits: Uint8Array;
 };
 
 /**
@@ -196,6 +219,97 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
  */
 export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 0);
+
+/**
+ * What has happened to the descendants of a job while it was unfinished.
+ *
+ * @generated from message corvo.internal.v1.Descendants
+ */
+export type Descendants = Message<"corvo.internal.v1.Descendants"> & {
+  /**
+   * Their cost in billionths of a dollar.
+   *
+   * @generated from field: double cost_nanos = 1;
+   */
+  costNanos: number;
+
+  /**
+   * How many of their holds needed a decision, and were not approved.
+   *
+   * @generated from field: uint32 undecided_holds = 2;
+   */
+  undecidedHolds: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.Descendants.
+ * Use `create(DescendantsSchema)` to create a new message.
+ */
+export const DescendantsSchema: GenMessage<Descendants> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 1);
+
+/**
+ * The holds of a job.
+ *
+ * @generated from message corvo.internal.v1.HoldList
+ */
+export type HoldList = Message<"corvo.internal.v1.HoldList"> & {
+  /**
+   * The holds in the order of `corvo.v1.Job.holds`.
+   *
+   * @generated from field: repeated corvo.v1.Hold holds = 1;
+   */
+  holds: Hold[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.HoldList.
+ * Use `create(HoldListSchema)` to create a new message.
+ */
+export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 2);
+
+/**
+ * What the cost of a child job counts against, apart from its own limits. It never changes.
+ *
+ * @generated from message corvo.internal.v1.Lineage
+ */
+export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
+  /**
+   * The sequence numbers of the ancestors that were unfinished when the job was added, outermost first.
+   *
+   * @generated from field: repeated double ancestors = 1;
+   */
+  ancestors: number[];
+
+  /**
+   * The full names of the ancestors' queues.
+   *
+   * @generated from field: repeated string queues = 2;
+   */
+  queues: string[];
+
+  /**
+   * The ancestors' tags that a descendant has replaced, each as both `key:value` and `key=value`.
+   *
+   * @generated from field: repeated string tags = 3;
+   */
+  tags: string[];
+
+  /**
+   * The lowest `max_cost_usd` of the ancestors in billionths of a dollar, or 0 if none of them has one.
+   *
+   * @generated from field: double max_cost_nanos = 4;
+   */
+  maxCostNanos: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.Lineage.
+ * Use `create(LineageSchema)` to create a new message.
+ */
+export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 3);
 
 /**
  * One iteration of an agent job, from its ack.
@@ -265,7 +379,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 1);
+  messageDesc(file_corvo_internal_v1_job, 4);
 
 /**
  * One failed attempt.
@@ -328,7 +442,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 2);
+  messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
  * A finished job: one record of an archive segment.
@@ -468,7 +582,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 3);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -496,5 +610,5 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 4);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
