@@ -4,7 +4,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodeApproveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { SignalJobRequestSchema, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
@@ -216,6 +216,8 @@ function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): Com
   if (dice.chance(25)) return signalCommand(jobId, dice.one([..."uvwxyz"]), json(dice.one([1, 2000])));
   if (dice.chance(40)) {
     const verb = dice.one([Verb.RETRY, Verb.RETRY, Verb.CANCEL, Verb.HOLD, Verb.APPROVE, Verb.APPROVE, Verb.REJECT]);
+    if (verb === Verb.APPROVE || verb === Verb.REJECT)
+      return commandOf(verb, encodeApproveJobRequest, { jobId, holdId: bench.job(jobId)?.holds[0]?.id });
     const fromStep = verb === Verb.RETRY && dice.chance(40) ? listSteps(bench, jobId)?.steps[0]?.name : "";
     return commandOf(verb, encodeRetryJobRequest, { jobId, fromStep });
   }

@@ -14,7 +14,7 @@ export class TranscriptNames {
     return this.ids.get(name) ?? name;
   }
 
-  /** The ID of a batch or chain. Unknown names are returned unchanged. */
+  /** The ID of a batch, chain or hold. Unknown names are returned unchanged. */
   entityId(name: string): string {
     return this.entities.get(name) ?? name;
   }
@@ -44,6 +44,15 @@ export class TranscriptNames {
     const name = `${kind}${[...this.entities.keys()].filter((one) => one.startsWith(kind)).length + 1}`;
     this.entities.set(name, id);
     return name;
+  }
+
+  /** Calls the second hold of job A `A.2`. Like a reviewer, a transcript can name only the holds that it has seen. */
+  withHoldNames(text: string): string {
+    return text.replace(/hold_[0-9a-z]+_([0-9a-z]+)_([0-9a-z]+)/g, (id, seq, count) => {
+      const name = `${this.ofSequence(Number.parseInt(seq, 36))}.${Number.parseInt(count, 36)}`;
+      this.entities.set(name, id);
+      return name;
+    });
   }
 
   text(given: string): string {

@@ -57,7 +57,9 @@ function isWrittenAsJson(field: DescField): boolean {
 
 /** Shows the fields of a response that are set. The field `status` is shown without its name. */
 export function showResponse(schema: DescMessage, bytes: Uint8Array): string {
-  const json = toJson(schema, fromBinary(schema, bytes), { useProtoFieldName: true }) as JsonObject;
+  const { decision: _forAuditLog, ...json } = toJson(schema, fromBinary(schema, bytes), {
+    useProtoFieldName: true,
+  }) as JsonObject;
   const fields = Object.entries(json).map(([name, value]) =>
     name === "status" ? value : `${name}=${typeof value === "string" ? value : JSON.stringify(value)}`,
   );

@@ -99,7 +99,16 @@ function showStep(step: StepRecord): string {
   const { name, state, childJobId, trigger, triggerName, resultJson, errorReason, error, approved, note } = step;
   const by = trigger && `by ${WaitTrigger[trigger].toLowerCase()}`;
   const answer = trigger === WaitTrigger.ANSWER && (approved ? "yes" : "no");
-  const parts = [name, StepState[state].toLowerCase(), childJobId, by, triggerName, answer, note];
+  const parts = [
+    name,
+    StepState[state].toLowerCase(),
+    state === StepState.OPEN && step.holdId,
+    childJobId,
+    by,
+    triggerName,
+    answer,
+    note,
+  ];
   const { reservedUsd, usage, costEstimated } = step;
   const costs = [
     reservedUsd && `reserved=${reservedUsd}`,

@@ -4,8 +4,10 @@ import { encodeLeadershipCommand, encodePurgeCommand } from "@corvo/gen/corvo/in
 import { encodeReplayJobRequest } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { encodeCreateBatchRequest, encodeSealBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
 import { CreateBatchResponseSchema, SealBatchResponseSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, isRefusal, parseJobId, Verb } from "@corvo/protocol";
+import { jobStateNames } from "../src/index.js";
 import { type Answer, Bench, type CommandGiven } from "./kit.js";
 import { authLine } from "./transcript-auth.js";
 import { explainLine, webhookLine } from "./transcript-events.js";
@@ -35,7 +37,7 @@ export class Transcript {
       .map((line) => {
         if (line.trim() === "" || line.startsWith("#")) return line;
         const left = line.split(" -> ")[0].trimEnd();
-        const outcome = this.line(left);
+        const outcome = this.names.withHoldNames(this.line(left));
         this.bench.engine.checkInvariants();
         return `${left.padEnd(Math.min(70, Math.ceil((left.length + 1) / 10) * 10))} -> ${outcome}`;
       })
@@ -136,6 +138,11 @@ export class Transcript {
         return "done";
       case "show":
         return this.show(words[0]);
+      case "holds": {
+        const { state, holds } = bench.job(id)!;
+        const shown = holds.map((hold) => `${hold.id} ${HoldKind[hold.kind].toLowerCase()} ${hold.reason}`.trim());
+        return names.text([jobStateNames[state], ...shown].join(" | "));
+      }
       case "family": {
         const family = this.bench.engine.children(this.names.jobId(words[0]));
         return family === undefined

@@ -37,7 +37,7 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
 interface JobEvents {
   states: readonly string[] | "gone";
   queue: string;
-  /** Whether an operator holds the job. In random programs, only such a hold of a suspended job has no reason. */
+  /** Whether the job has a hold other than a question. */
   isReviewed?: boolean;
 }
 
@@ -88,7 +88,7 @@ export class EventCheck {
     assert(dead.join() === wanted(true), `dead letters are ${dead}, should be ${wanted(true)}`);
   }
 
-  #take({ seq, index, atMs, type, jobId, queue, reason, data }: SeenEvent): void {
+  #take({ seq, index, atMs, type, jobId, queue, data }: SeenEvent): void {
     assert(seq === this.#seq + 1, `after event ${this.#seq} comes ${seq}`);
     assert(index >= this.#index && atMs >= this.#atMs, `event ${seq} is older than the one before it`);
     this.#seq = seq;
@@ -97,10 +97,12 @@ export class EventCheck {
     if (this.#hook) this.#line.push({ seq, dead: false });
     const known = this.#jobs.get(jobId);
     // An answer to a question does not change the job's state by itself, and a held job can be resumed and stay held.
-    const isAnswer = (type === "approved" || type === "rejected") && data !== "";
+    const isQuestion = data.includes('"kind":"question"');
+    const isAnswer = isQuestion && type !== "held";
     if (known && type === "resumed" && known.isReviewed) return;
     const states = isAnswer ? undefined : after[type];
-    if (states !== undefined) this.#jobs.set(jobId, { states, queue, isReviewed: type === "held" && reason === "" });
+    if (states !== undefined)
+      this.#jobs.set(jobId, { states, queue, isReviewed: type === "held" && (!isQuestion || known?.isReviewed) });
     else if (type === "moved" && known) known.queue = queue;
     for (const [id, one] of this.#jobs) {
       const waits = one.states !== "gone" && (one.states.includes("pending") || one.states.includes("scheduled"));

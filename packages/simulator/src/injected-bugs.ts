@@ -5,6 +5,7 @@ import type { Command, Outcome } from "./model/command.js";
 import { allKeys } from "./model/limits.js";
 import type { Model } from "./model/model.js";
 import { leaveSequence } from "./model/sequences.js";
+import { isOpenQuestion } from "./model/steps.js";
 
 type BugInjector = (model: Model, command: Command, run: (command: Command) => Outcome) => Outcome;
 
@@ -252,12 +253,35 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     }
     return outcome;
   }),
-  "a retry that loses the signals which its steps had taken": foundBy(7, ({ state }, command, run) => {
+  "a retry that loses the signals which its steps had taken": foundBy(4, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const signals = [...(job?.signals ?? [])];
     const outcome = run(command);
     if (job) job.signals = signals;
     return outcome;
+  }),
+  "a retry that lets a job run although it needs a decision": foundBy(2, ({ state }, command, run) => {
+    const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
+    if (job && job.state !== "held") job.holds = [];
+    return run(command);
+  }),
+  "an answer that reaches another question": foundBy(4, ({ state }, command, run) => {
+    if (command.verb !== "approve" || !command.holdId) return run(command);
+    const { steps = [] } = state.jobs.get(command.jobId) ?? {};
+    const isAnswer = steps.some(({ holdId }) => holdId === command.holdId);
+    return run({ ...command, holdId: (isAnswer && steps.find(isOpenQuestion)?.holdId) || command.holdId });
+  }),
+  "an approval that covers the reservation of another step": foundBy(3, ({ state }, command, run) => {
+    for (const { jobId, steps } of command.verb === "writeSteps" ? command.updates : []) {
+      const { approved } = state.jobs.get(jobId) ?? {};
+      const write = steps.find(({ reserveUsd }) => reserveUsd);
+      if (approved && write) Object.assign(approved, { step: write.name, nanos: Infinity });
+    }
+    return run(command);
+  }),
+  "a child that escapes the budgets of its ancestors": foundBy(1, ({ state }, command, run) => {
+    for (const job of state.jobs.values()) job.lineage = undefined;
+    return run(command);
   }),
   "a reservation that outlives an expired lease": foundBy(3, ({ state }, command, run) => {
     const steps = command.verb === "tick" ? state.unfinished().flatMap((job) => job.steps) : [];

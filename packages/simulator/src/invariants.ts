@@ -157,9 +157,7 @@ export class Invariants {
       case "bulk":
         if (outcome.kind !== "bulk") break;
         for (const [i, word] of outcome.outcomes.entries()) {
-          // The outcome does not show whether a job was rejected or only its question.
-          const mayContinue = command.action === "reject" && this.#jobs.get(command.jobIds[i])?.hasSteps;
-          if (word !== "again" && this.#isFirstOutcome(command, i, word) && word === "done" && !mayContinue)
+          if (word !== "again" && this.#isFirstOutcome(command, i, word) && word === "done")
             this.#operated(single(command, command.jobIds[i]));
         }
         break;
@@ -263,6 +261,7 @@ export class Invariants {
       `J9: ${jobId} of ${job.queue} was leased from ${grant.queue} by a fetch of ${asked}`,
     );
     assert(!job.done, `J4: ${jobId} was leased after it had ended`);
+    assert(!job.needsDecision, `P11: ${jobId} was leased although it needs a decision`);
     assert(fence > this.#lastFence, `J5: fence ${fence} after fence ${this.#lastFence}`);
     assert(
       !job.active || job.leaseEndsMs < this.#servingMs || this.#cancelled.has(jobId),
@@ -322,6 +321,7 @@ export class Invariants {
   #wroteSteps({ jobId, fence, steps }: StepUpdate, state: string): void {
     const job = this.#lease(jobId, fence);
     job.hasSteps = true;
+    job.reserves ||= steps.some(({ reserveUsd }) => reserveUsd);
     this.#workflows.called(steps.filter(({ call }) => call).length);
     if (state === "cancelled") this.#operated({ verb: "cancel", jobId });
     else if (state === "held") Object.assign(job, { active: false, dueMs: 0, mayRepeatAttempt: true });
@@ -339,6 +339,7 @@ export class Invariants {
     if (state !== "completed")
       return void Object.assign(job, {
         active: false,
+        needsDecision: state === "held",
         before: job.attempt,
         heldDueMs: 0,
         dueMs: state === "held" ? Infinity : 0,
@@ -383,9 +384,12 @@ export class Invariants {
       if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")
         this.#releaseKey(command.jobId);
       job.maybe = false;
+      if (["hold", "reject", "approve", "revise"].includes(command.verb))
+        job.needsDecision = command.verb === "hold" || command.verb === "reject";
       // Only a finished job restarts at attempt 0. The next lease shows whether it had ended by itself.
-      if (command.verb === "retry") Object.assign(job, { anew: true, active: false, done: false, dueMs: 0 });
-      else if (command.verb === "requeue") Object.assign(job, { before: 0, done: false, dueMs: 0 });
+      if (command.verb === "retry")
+        Object.assign(job, { anew: true, active: false, done: false, dueMs: 0, heldDueMs: 0 });
+      else if (command.verb === "requeue") Object.assign(job, { before: 0, done: false, dueMs: 0, heldDueMs: 0 });
       else if (command.verb === "replay") return;
       else if (command.verb === "revise") Object.assign(job, { before: job.attempt, dueMs: job.heldDueMs });
       else if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")

@@ -24,6 +24,10 @@ export interface JobHistory {
   maybe: boolean;
   /** Whether a person approved the job since its last lease. */
   approved: boolean;
+  /** Whether the job was held for a person or rejected, and has not been approved or revised since. */
+  needsDecision?: boolean;
+  /** Whether the job has asked for a reservation, after which a spent budget need not stop its leases. */
+  reserves?: boolean;
   max: number;
   fence: number;
   active: boolean;

@@ -175,9 +175,9 @@ export async function checkProgram(
   same("state after replaying the whole log (J18)", subject.replay().digest(), subject.digest());
 }
 
-function countStepOutcomes({ state, steps, suspension, budgetHold }: Job, outcomes: Map<string, number>): void {
+function countStepOutcomes({ state, steps, suspension, holds }: Job, outcomes: Map<string, number>): void {
   if (suspension) count(outcomes, `suspended and ${state}`);
-  if (typeof budgetHold === "number") count(outcomes, "held for a reservation");
+  if (holds.some(({ kind }) => kind === "reservation")) count(outcomes, "held for a reservation");
   for (const step of steps)
     count(
       outcomes,
@@ -244,6 +244,8 @@ function compare(subject: Subject, { model, seen }: ProgramRunner, entry: Entry)
  */
 function checkReady(ready: readonly string[], shut: readonly { name: string }[], model: Model): void {
   const now = new Map(model.queues().map((queue) => [queue.name, queue]));
+  // A new day opens a queue before the tick that wakes its fetches.
+  if (model.state.budgets.some(({ dueMs = Infinity }) => dueMs <= model.state.nowMs)) return;
   for (const { name } of shut) {
     const opened = now.get(name)?.rateLimit === 0 && model.fetchable([name]);
     if (opened && !ready.includes(name))

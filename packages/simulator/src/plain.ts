@@ -9,6 +9,7 @@ import {
   type IterationInfo,
   jobStateNames,
 } from "@corvo/engine";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { formatJobId, readBulkBlock } from "@corvo/protocol";
 import type { BulkTaskRecord, JobRecord, JobState, QueueRecord } from "./model/command.js";
 import { actionOf } from "./wire/commands.js";
@@ -60,7 +61,8 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     errors: record.failures.map(({ attempt: at, error, backtrace, atMs }) => ({ attempt: at, error, backtrace, atMs })),
     agent: record.agent,
     // The model does not predict which limit the reason for a reservation names.
-    holdReason: record.holdReason.replace(/^step ".*" needs \$.*/, "reservation"),
+    holdReason: record.holdReason.replace(/step ".*" needs \$[^)]*/, "reservation"),
+    holds: record.holds.map(({ kind, id }) => `${HoldKind[kind].toLowerCase()} ${id}`),
     note: record.revisionNote,
     revisions: record.revisions,
     releases: record.releases,

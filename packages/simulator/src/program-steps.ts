@@ -48,7 +48,18 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
   const job = (among: JobSpec["among"]): JobSpec => (rng.oneIn(10) ? randomJobSpec(rng) : { among, n: rng.below(12) });
   const sometimes = (from: readonly string[]): string => (rng.oneIn(3) ? rng.pick(from) : "");
   switch (
-    rng.weighted({ fetch: 10, write: 20, output: 3, signal: 6, answer: 3, retry: 3, ack: 3, hold: 1, budget: 1 })
+    rng.weighted({
+      fetch: 10,
+      write: 20,
+      output: 3,
+      signal: 6,
+      answer: 5,
+      revise: 1,
+      retry: 3,
+      ack: 3,
+      hold: 2,
+      budget: 1,
+    })
   ) {
     case "fetch":
       return {
@@ -77,12 +88,24 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       };
     }
     case "answer": {
-      const command = { verb: rng.pick(["approve", "approve", "reject"] as const), step: sometimes(names.wait) };
+      const command = { verb: rng.pick(["approve", "approve", "reject"] as const), note: sometimes(["why"]) };
       return {
         do: "onJob",
         job: job(rng.pick(["asking", "held"])),
-        command: { ...command, note: command.step && "why" },
+        holdsAgo: rng.pick([0, 0, 0, 1, undefined]),
+        command,
       };
+    }
+    case "revise": {
+      const from = rng.oneIn(4) ? { fromStart: true } : { fromStep: sometimes(allNames) };
+      const command = {
+        verb: "revise",
+        payload: rng.pick(["", '"child"']),
+        checkpoint: "",
+        note: "again",
+        ...from,
+      } as const;
+      return { do: "onJob", job: job("held"), holdsAgo: rng.pick([0, 1, undefined]), command };
     }
     case "retry": {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
@@ -93,7 +116,11 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       return { do: "ack", item: { ...item, agentStatus: sometimes(["continue"]) }, keepAbsentResult: rng.oneIn(2) };
     }
     case "hold":
-      return { do: "onJob", job: job("suspended"), command: { verb: rng.pick(["hold", "hold", "cancel"]) } };
+      return {
+        do: "onJob",
+        job: job(rng.pick(["suspended", "suspended", "held"])),
+        command: { verb: rng.pick(["hold", "hold", "cancel"]) },
+      };
     case "budget":
       return { do: "command", command: randomBudget(rng) };
   }
@@ -131,16 +158,11 @@ function randomWrite(rng: Rng, mix: Mix): StepWrite {
       return { ...write, settle: randomUsage(rng) ?? { costUsd: 0 } };
     case "wait": {
       const [signal, steps] = [{ signals: [rng.pick(signals)] }, allNames.filter(() => rng.oneIn(3))];
-      const what = rng.pick([
-        {},
-        signal,
-        signal,
-        { signals },
-        { steps },
-        { ...signal, steps },
-        { question: name },
-        { question: name },
-      ]);
+      // A name mostly keeps its question, because an update that changes one is rejected.
+      const asks = rng.oneIn(20) !== name >= "w4";
+      const what = asks
+        ? { question: name }
+        : rng.pick([{}, signal, signal, { signals }, { steps }, { ...signal, steps }]);
       const until = rng.pick([{}, {}, { timeoutMs: rng.pick([0, 100, 1_000]) }, { deadlineMs: rng.pick([-5, 200]) }]);
       return { ...write, wait: { ...what, ...until } };
     }

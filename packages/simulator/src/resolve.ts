@@ -173,8 +173,12 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
         chunks: [{ jobId, fence: fenceOf(jobId, spec.fence), offset, entries: spec.items }],
       };
     }
-    case "onJob":
-      return { ...spec.command, jobId: idOf(spec.job) } as Command;
+    case "onJob": {
+      const jobId = idOf(spec.job);
+      const holdId =
+        spec.holdsAgo === undefined ? undefined : model.state.jobs.get(jobId)?.holdIds.at(-1 - spec.holdsAgo);
+      return { ...spec.command, jobId, ...(holdId && { holdId }) } as Command;
+    }
     case "bulk": {
       const { action, queue, priority } = spec;
       return { verb: "bulk", action, jobIds: [...new Set(spec.jobs.map(idOf))], queue, priority };

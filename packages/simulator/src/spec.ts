@@ -122,7 +122,8 @@ export type Spec = { requestId?: string; namespace?: string } & (
   | { do: "writeSteps"; items: UpdateSpec[] }
   /** The first `resent` entries have the positions of entries that the job already has. */
   | { do: "appendOutput"; job: JobSpec; fence: FenceSpec; resent: number; items: OutputChunk["entries"] }
-  | { do: "onJob"; job: JobSpec; command: WithoutJobId<Command> }
+  /** `holdsAgo` makes a decision name a hold of the job, which may have ended. 0 is the newest. */
+  | { do: "onJob"; job: JobSpec; holdsAgo?: number; command: WithoutJobId<Command> }
   | { do: "bulk"; action: BulkCommand["action"]; jobs: JobSpec[]; queue: string; priority: string }
   | {
       do: "bulkStart";

@@ -48,12 +48,16 @@ export function factsIn(d: JobDocumentReader) {
     attemptDeadlineMs: d.attemptDeadlineMs,
     revisionNote: copy(d.revisionNoteStart, d.revisionNoteEnd),
     revisions: d.revisions,
-    budgetHold: d.budgetHold,
-    budgetHoldNanos: d.budgetHoldNanos,
     leaseLost: d.leaseLost,
     releases: d.releases,
     releaseReason: copy(d.releaseReasonStart, d.releaseReasonEnd),
-    heldAtMs: d.heldAtMs,
+    holds: copy(d.holdsStart, d.holdsEnd),
+    holdsTotal: d.holdsTotal,
+    holdsIndex: d.holdsIndex,
+    approvedStep: copy(d.approvedStepStart, d.approvedStepEnd),
+    approvedNanos: d.approvedNanos,
+    lineage: copy(d.lineageStart, d.lineageEnd),
+    exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),
   };
 }
@@ -117,9 +121,6 @@ export class DocumentEdit {
   resultObject = false;
   /** Set the artifacts only for a job that is finishing. If the job runs again, its next edit drops them. */
   artifacts: ArtifactRanges | undefined;
-  clearHold = false;
-  /** A new reason for holding the job. If it is undefined, the stored reason is kept. */
-  hold: Uint8Array | undefined;
   /** New facts for the job. If they are undefined, the stored facts are kept. */
   facts: JobFacts | undefined;
   /** The ack that causes this edit, if any. It is not stored, but passed on to the hook `jobEnded`. */
@@ -143,12 +144,12 @@ export class DocumentEdit {
   clear(source: Uint8Array): this {
     this.source = source;
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
-    this.resultObject = this.clearHold = this.failure = false;
+    this.resultObject = this.failure = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
     this.error = this.worker = undefined;
     this.startedMs = 0;
     this.failuresKeptMax = limits.failuresKeptMax;
-    this.hold = this.storedCheckpoint = this.storedResult = undefined;
+    this.storedCheckpoint = this.storedResult = undefined;
     this.facts = this.artifacts = this.ack = undefined;
     return this;
   }
@@ -156,14 +157,7 @@ export class DocumentEdit {
   /** Whether this edit changes anything. */
   get any(): boolean {
     const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
-    return (
-      texts ||
-      this.clearHold ||
-      this.failure ||
-      this.hold !== undefined ||
-      this.facts !== undefined ||
-      this.artifacts !== undefined
-    );
+    return texts || this.failure || this.facts !== undefined || this.artifacts !== undefined;
   }
 }
 
@@ -201,7 +195,6 @@ function writeNew(w: Writer, s: State, row: number, change: DocumentEdit, to: De
   if (change.progressEnd !== 0)
     putRange(w, JobDocumentTag.progressJson, source, change.progressStart, change.progressEnd);
   writeResult(w, s, row, change, to);
-  if (change.hold !== undefined) putBytes(w, JobDocumentTag.holdReason, change.hold);
   if (change.failure) {
     writeFailure(w, s, row, change, to);
     putUint32(w, JobDocumentTag.failuresTotal, 1);
@@ -231,16 +224,13 @@ export function writeEdited(
   if (change.resultEnd !== 0 || change.resultObject) writeResult(w, s, row, change, to);
   else if (d.resultJsonEnd !== 0)
     putOldText(w, JobDocumentTag.resultJson, s, row, old, d.resultJsonStart, d.resultJsonEnd, to);
-  if (change.hold !== undefined) putBytes(w, JobDocumentTag.holdReason, change.hold);
-  else if (!change.clearHold && d.holdReasonEnd !== 0)
-    putRange(w, JobDocumentTag.holdReason, old, d.holdReasonStart, d.holdReasonEnd);
   for (let i = firstKept(d, change); i < d.failuresCount; i++)
     putOldFailure(w, s, row, old, d.failuresStart[i], d.failuresEnd[i], to);
   if (change.failure) writeFailure(w, s, row, change, to);
   const total = d.failuresTotal + (change.failure ? 1 : 0);
   if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
   if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
-  encodeJobDocument(w, change.facts ?? (change.clearHold ? { ...factsIn(d), budgetHold: 0, heldAtMs: 0 } : factsIn(d)));
+  encodeJobDocument(w, change.facts ?? factsIn(d));
 }
 
 /** Writes a field with a text from a request, or with a reference to it. */

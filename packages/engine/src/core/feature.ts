@@ -16,6 +16,7 @@ import { putRaw } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { findVerb, isRefusal, type Refusal } from "@corvo/protocol";
 import type { Command } from "./command.js";
+import type { HoldRules } from "./hold-rules.js";
 import { addHooks, always, createHookLists, type Hooks } from "./hooks.js";
 import type { State } from "./state.js";
 import type { AnyRow, AnyTable, PagedTableSlot, Table } from "./table.js";
@@ -43,6 +44,8 @@ export interface Feature {
   readonly parkingCounters?: readonly ParkingCounter[];
   /** Whether a job with one of the `jobFlags` is linked to other jobs, so that it cannot move to another namespace. */
   readonly linksJobs?: boolean;
+  /** The kinds of hold that the feature puts on jobs. */
+  readonly holds?: readonly HoldRules[];
   readonly hooks?: Partial<Hooks>;
 }
 
@@ -175,6 +178,7 @@ export class Registry {
   readonly tablesWithValues: AnyTable[] = [];
   readonly pagedTables: PagedTableSlot[] = [];
   readonly parkingCounters: ParkingCounter[] = [];
+  readonly holdRules = new Map<number, HoldRules>();
   readonly hooks = createHookLists();
   /** The kinds of the tables whose memory is charged to namespaces. */
   readonly meteredKinds = new Set<number>();
@@ -184,6 +188,7 @@ export class Registry {
   private readonly featuresByOption = new Int32Array(256);
 
   constructor(features: readonly Feature[]) {
+    ensure(features.length <= 32, "the masks of hooks have room for only 32 features");
     const taken = new Set<string>();
     const claim = (what: string): void => {
       ensure(!taken.has(what), `two features use ${what}`);
@@ -210,12 +215,18 @@ export class Registry {
       for (const field of feature.jobOptions ?? []) this.featuresByOption[field.number] |= 1 << position;
       let flags = 0;
       for (const flag of feature.jobFlags ?? []) {
+        ensure(flag > 0 && flag < 1 << 20, "a job has room for only 20 flags");
         claim(`job flag ${Math.log2(flag)}`);
         flags |= flag;
       }
       for (const counter of feature.parkingCounters ?? []) {
+        ensure(counter.mask > 0 && counter.mask < 1 << 16, "a job has room for only 16 parking bits");
         for (let bit = 0; bit < 16; bit++) if (counter.mask & (1 << bit)) claim(`parking bit ${bit}`);
         this.parkingCounters.push(counter);
+      }
+      for (const rules of feature.holds ?? []) {
+        claim(`hold kind ${rules.kind}`);
+        this.holdRules.set(rules.kind, rules);
       }
       if (feature.linksJobs) this.linkFlags |= flags;
       addHooks(this.hooks, feature.hooks ?? {}, { option: 1 << position, job: flags, engine: always });

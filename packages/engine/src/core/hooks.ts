@@ -7,6 +7,7 @@
 import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { Refusal } from "@corvo/protocol";
 import type { ArtifactRanges, DocumentEdit } from "./document.js";
@@ -52,11 +53,12 @@ export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   stepStatusEnd?: number;
 }
 
-/** A person's decision about a job's question. `step` names the question, and may be empty. */
-export interface Answer {
-  step: string;
-  approved: boolean;
-  note: Uint8Array;
+/** What a reviewer changes when sending a job back. `fromStep` and `fromStart` choose the steps that run again. */
+export interface Revision {
+  /** Whether the job gets a new payload or checkpoint. */
+  readonly hasNewInput: boolean;
+  readonly fromStep: string;
+  readonly fromStart: boolean;
 }
 
 /** The result of a successful ack. */
@@ -135,30 +137,18 @@ export interface JobHooks {
   describeRenewal(s: State, row: number, out: Writer): void;
   /** Returns how many steps a job has recorded. `job` is the row of an unfinished job, or the record of a finished one. */
   countSteps(s: State, job: number | ArchivedJobReader): number | undefined;
-  /** Returns the question that a suspended job is waiting to have answered, if there is one. */
-  awaitedQuestion(s: State, row: number): Uint8Array | undefined;
-  /** Records the answer to a question of the job, and returns true. Returns undefined if no such question is open. */
-  answer(s: State, row: number, answer: Answer): true | Refusal | undefined;
   /** Returns why the ack is rejected. All three ack hooks run for any job if the ack has usage or an agent status. */
   admitAck(s: State, row: number, ack: Acknowledgement): Refusal | undefined;
   /** Records what an accepted ack reports. Changes of the job's document go into `change`. */
   recordAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): void;
   /** Takes over an accepted ack, which otherwise completes the job. */
   handleAck(s: State, row: number, ack: Acknowledgement, change: DocumentEdit): Acknowledged | undefined;
-  /** The job has failed for good. Returns a reason if the job is to be held instead of dying. */
-  holdFailedJob(s: State, row: number): string | undefined;
+  /** The job has failed for good. Returns a hold if the job is to be held instead of dying. */
+  holdFailedJob(s: State, row: number): Pick<Hold, "kind" | "reason"> | undefined;
   /** A job that was held instead of dying is going to run again. */
   failedJobReleased(s: State, row: number): void;
-  /** Returns true if a held job can be cancelled. Other held jobs must be approved, rejected or deleted. */
-  mayCancelHeldJob(s: State, row: number): true | undefined;
-  /** Returns why a held job cannot be approved or sent back for revision. */
-  admitApproval(s: State, row: number): Refusal | undefined;
-  /** An operator has approved the job, which is still held. */
-  approved(s: State, row: number): void;
   /** An operator has sent the job back for revision. The job is still held. */
-  revised(s: State, row: number): void;
-  /** The job is leaving the state held, or is being moved to another queue while it is held. */
-  holdEnded(s: State, row: number): void;
+  revised(s: State, row: number, revision: Revision): void;
   /** Returns why the job cannot move to the queue with this name. */
   admitMove(s: State, row: number, targetName: Uint8Array): Refusal | undefined;
   /** The job has left its list and is about to enter `target`. Its row still names the old queue. */
@@ -182,6 +172,8 @@ export interface EngineHooks {
   admitToQueue(s: State, request: EnqueueRequestReader, queue: Queue, inList: boolean): Refusal | undefined;
   /** Returns why a whole fetch is rejected. */
   admitFetch(s: State, fetch: FetchFields): Refusal | undefined;
+  /** Returns true if fetches must skip this queue. Call `s.wake(queue)` when that changes. */
+  blocksQueue(s: State, queue: Queue, nowMs: number): true | undefined;
   /** Runs once for each queue of a fetch. It can return a check that sees each job before it is leased. */
   beforeLease(s: State, queue: Queue): LeaseCheck | undefined;
   /** Returns why a heartbeat that reports usage for this job is rejected. */
@@ -205,6 +197,8 @@ export interface EngineHooks {
     action: string,
     queue: Queue,
   ): Refusal | undefined;
+  /** Returns why a held job cannot be revised in this way. */
+  admitRevision(s: State, row: number, revision: Revision): Refusal | undefined;
   /** A finished job runs again. As with `created`, it has a row without flags and is not yet in its queue. */
   revived(s: State, row: number, request: EnqueueRequestReader, job: ArchivedJobReader, queue: Queue): void;
   finishedJobDeleted(s: State, job: ArchivedJobReader): void;
@@ -215,8 +209,6 @@ export interface EngineHooks {
   /** Lists the archive records that the feature still has to read. They stay on disk beyond their retention. */
   listNeededRecords(s: State, needed: NeededRecord[]): void;
 
-  /** Returns why a job is held, if the feature holds it. */
-  explainHold(subject: ExplainSubject, holdReason: string): Reason | undefined;
   /** Adds the reasons why this particular job cannot start. */
   explainJob(subject: ExplainSubject, reasons: Reason[]): void;
   /** Adds the reasons why no job of the queue can start. */
@@ -306,18 +298,12 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   describeLease: "job",
   describeRenewal: "job",
   countSteps: "job",
-  awaitedQuestion: "job",
-  answer: "job",
   admitAck: "job",
   recordAck: "job",
   handleAck: "job",
   holdFailedJob: "job",
   failedJobReleased: "job",
-  mayCancelHeldJob: "job",
-  admitApproval: "job",
-  approved: "job",
   revised: "job",
-  holdEnded: "job",
   admitMove: "job",
   moving: "job",
   moved: "job",
@@ -326,6 +312,7 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   jobRemoved: "job",
   admitToQueue: "engine",
   admitFetch: "engine",
+  blocksQueue: "engine",
   beforeLease: "engine",
   admitUsage: "engine",
   recordUsage: "engine",
@@ -335,12 +322,12 @@ const selectedBy: Record<keyof Hooks, "option" | "job" | "engine"> = {
   textStreamed: "engine",
   attemptFailed: "engine",
   admitRetry: "engine",
+  admitRevision: "engine",
   revived: "engine",
   finishedJobDeleted: "engine",
   queueDestroyed: "engine",
   purged: "engine",
   listNeededRecords: "engine",
-  explainHold: "engine",
   explainJob: "engine",
   explainQueue: "engine",
   explainPosition: "engine",

@@ -123,7 +123,6 @@ export function leave(s: State, row: number): Queue {
   } else {
     if (state === JobState.scheduled || state === JobState.retrying) s.due.remove(row);
     if (jobs.expireMs(row) > 0) s.expiries.remove(row);
-    if (state === JobState.held) s.hooks.holdEnded.each(jobs.flags(row), s, row);
   }
   return queue;
 }
@@ -139,15 +138,6 @@ export function assign(s: State, row: number, worker: number): void {
   if (suspicion === Suspicion.none) return;
   s.workers.byNumber[before]?.countSuspect(suspicion, -1);
   s.workers.byNumber[worker]?.countSuspect(suspicion, 1);
-}
-
-/** Releases a held job. The job becomes pending, unless it was scheduled for a time that is still in the future. */
-export function releaseHeld(s: State, row: number): Queue {
-  const { jobs } = s;
-  if (jobs.dueMs(row) <= s.logTimeMs) return makePending(s, row);
-  const queue = leave(s, row);
-  enter(s, row, queue, jobs.failedMs(row) === 0 ? JobState.scheduled : JobState.retrying);
-  return queue;
 }
 
 /** Makes an unfinished job pending, behind all other jobs of its priority. */

@@ -2,7 +2,7 @@
 // 10,000 jobs. So only the tags whose key may matter are decoded, and each command counts its work against `tagWorkMax`.
 
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { type Refusal, refuse, trimAscii } from "@corvo/protocol";
 import { tagWorkOfStep } from "./limits.js";
 import type { State } from "./state.js";
 import { textOf } from "./tables/bytes.js";
@@ -74,6 +74,34 @@ function wantedFields(buf: Uint8Array, start: number, end: number, keys: TagKeys
     }
     at = afterSpace(buf, next + 1, end);
   }
+  return fields;
+}
+
+/** One tag. `source` is the exact text of its key and value, so that copying it does not round a number. */
+export interface TagField {
+  source: string;
+  value: unknown;
+}
+
+/** Returns all tags by their keys, or undefined if the JSON is neither an object nor null. */
+export function tagFields(s: State, json: Uint8Array): Map<string, TagField> | undefined {
+  const end = json.length;
+  const fields = new Map<string, TagField>();
+  let at = afterSpace(json, 0, end);
+  if (json[at] !== openBrace) return trimAscii(textOf(json)) === "null" ? fields : undefined;
+  try {
+    const values = JSON.parse(textOf(json));
+    for (at = afterSpace(json, at + 1, end); json[at] === quote; ) {
+      const keyEnd = afterText(json, at, end);
+      const next = jsonFieldEnd(json, keyEnd, end);
+      const key = JSON.parse(textOf(json, at, keyEnd));
+      fields.set(key, { source: textOf(json, at, next), value: values[key] });
+      at = afterSpace(json, next + 1, end);
+    }
+  } catch {
+    return undefined; // Tags were validated, but applying an entry must never throw.
+  }
+  s.work.tagWork += end + fields.size * tagWorkOfStep;
   return fields;
 }
 

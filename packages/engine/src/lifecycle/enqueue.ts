@@ -3,6 +3,7 @@
 // hooks.
 
 import { putInt32, putRaw, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import {
   EnqueueRequestReader,
   EnqueueRequestTag,
@@ -29,6 +30,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { tenantOf, unknownNamespace } from "../core/tenant.js";
 import { isStoredUnchanged, writeRequest } from "../core/values.js";
 import { finish } from "./finish.js";
+import { holdJob } from "./holds.js";
 import { countEnqueued } from "./statistics.js";
 
 /** The values of `corvo.v1.EnqueueOutcome`. */
@@ -178,11 +180,17 @@ function add(
   countJobMemory(s, row, 1);
   countEnqueued(s, queue);
   s.events.add(EventType.enqueued, seq, createdMs, queue, createdMs);
+  if (r.importedHoldEnd > r.importedHoldStart) holdImported(s, row, r);
   if (r.hasEnding) {
     endNew(s, row, r);
     return { outcome: EnqueueOutcome.ended, seq, createdMs };
   }
   return { outcome: isScheduled ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
+}
+
+function holdImported(s: State, row: number, { buf, importedHoldStart, importedHoldEnd }: EnqueueRequestReader): void {
+  const reason = textOf(buf, importedHoldStart, cutText(buf, importedHoldStart, importedHoldEnd, noteBytesMax));
+  holdJob(s, row, { kind: HoldKind.IMPORTED, reason });
 }
 
 /** Returns the existing job that takes the place of a new one, if the request is a duplicate or can be merged. */

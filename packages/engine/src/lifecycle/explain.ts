@@ -21,11 +21,12 @@ import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js"
 import { nextJobIn, type Queue } from "../core/tables/queues.js";
 import type { Worker } from "../core/tables/workers.js";
 import { nameFor, type Tenant } from "../core/tenant.js";
-import { isHeldForReview, suspendedFlag } from "./suspension.js";
+import { explainHolds } from "./holds.js";
+import { suspendedFlag } from "./suspension.js";
 
 function findReasons(subject: ExplainSubject): Reason[] {
   const reasons: Reason[] = [];
-  for (const find of [running, held, scheduled, retryBackoff]) find(subject, reasons);
+  for (const find of [running, explainHolds, scheduled, retryBackoff]) find(subject, reasons);
   subject.s.hooks.explainJob.each(always, subject, reasons);
   for (const find of [...queueFinders, inLine, expires, ready]) find(subject, reasons);
   return reasons;
@@ -35,18 +36,6 @@ const queueFinders = [paused, gated, workersBusy, noWorker];
 
 function gated(subject: ExplainSubject, found: Reason[]): void {
   if (subject.isInLine) subject.s.hooks.explainQueue.each(always, subject, found);
-}
-
-function held(subject: ExplainSubject, found: Reason[]): void {
-  const { s, row, id } = subject;
-  if (!isHeldForReview(s, row)) return;
-  const d = readDocument(s, row);
-  const detail = textOf(d.buf, d.holdReasonStart, d.holdReasonEnd);
-  const reason = s.hooks.explainHold.first(always, subject, detail) ?? {
-    code: ReasonCode.held,
-    message: `The job is held until someone approves or rejects it.${detail === "" ? "" : ` Reason: ${detail}`}`,
-  };
-  found.push({ ...reason, detail, remedy: `corvo approve ${id}` });
 }
 
 export interface Explanation {

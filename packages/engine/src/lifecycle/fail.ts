@@ -5,12 +5,12 @@ import { putText, putUint32 } from "@corvo/gen/corvo/fast/runtime.js";
 import { EnqueueRequestReader, FailRequestReader, FailResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, limits, type Refusal, rangeIs, refuse, rejectAsInvalid } from "@corvo/protocol";
 import { type Command, staleLookup } from "../core/command.js";
-import { changeDocument, type DocumentEdit, edit, readDocument, readFacts, shortenFailure } from "../core/document.js";
+import { changeDocument, type DocumentEdit, edit, readDocument, shortenFailure } from "../core/document.js";
 import { always, type JobRef } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { findJob, notFound } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, encodeUtf8, putTimestampField, textOf } from "../core/tables/bytes.js";
+import { cutText, putTimestampField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { hashNumber } from "../core/tables/hash-index.js";
 import { JobState, jobStateNames, Suspicion } from "../core/tables/job-table.js";
@@ -18,6 +18,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { suspicionAfterExpiry } from "./crash-isolation.js";
 import { finish } from "./finish.js";
 import { archivedState } from "./finished-jobs.js";
+import { addHold, announceHold } from "./holds.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 import { countFailure, countRun } from "./statistics.js";
 
@@ -101,30 +102,29 @@ export function failAttempt(s: State, row: number, change: DocumentEdit, options
   jobs.setFailedMs(row, s.logTimeMs);
   s.touchQueue(s.queues.of(jobs.queue(row)));
   s.queues.of(jobs.queue(row)).failed++;
-  const holdReason = remaining > 0 ? undefined : s.hooks.holdFailedJob.first(jobs.flags(row), s, row);
-  if (remaining === 0 && holdReason === undefined) {
+  const newHold = remaining > 0 ? undefined : s.hooks.holdFailedJob.first(jobs.flags(row), s, row);
+  if (remaining === 0 && newHold === undefined) {
     assign(s, row, 0);
     const queue = finish(s, row, JobState.dead, change);
     recordFailure(s, { seq, createdMs }, queue, change, true);
     s.events.add(EventType.dead, seq, createdMs, queue, s.logTimeMs);
     return { state: JobState.dead, remaining, nextMs };
   }
-  const isHeld = holdReason !== undefined;
-  if (isHeld) {
-    change.hold = encodeUtf8(holdReason);
-    change.facts = { ...(change.facts ?? readFacts(s, row)), heldAtMs: s.logTimeMs };
-  }
-  const queue = leave(s, row);
+  const queue = s.queueOfJob(row);
   countRun(s, row, queue);
   shortenFailure(s, row, change);
   changeDocument(s, row, change);
   assign(s, row, 0);
-  jobs.setSuspicion(row, leaseExpired && !isHeld ? suspicionAfterExpiry(s, row, remaining) : Suspicion.none);
-  jobs.setDueMs(row, isHeld ? 0 : nextMs);
-  enter(s, row, queue, isHeld ? JobState.held : JobState.retrying);
+  jobs.setSuspicion(row, leaseExpired && remaining > 0 ? suspicionAfterExpiry(s, row, remaining) : Suspicion.none);
+  const hold = newHold && addHold(s, row, newHold);
+  if (hold === undefined) {
+    leave(s, row);
+    jobs.setDueMs(row, nextMs);
+    enter(s, row, queue, JobState.retrying);
+  }
   recordFailure(s, { seq, createdMs }, queue, change, false);
-  s.events.add(isHeld ? EventType.held : EventType.retrying, seq, createdMs, queue, s.logTimeMs);
-  if (change.hold !== undefined) s.events.setReason(change.hold);
+  if (hold === undefined) s.emitJobEvent(EventType.retrying, row, queue);
+  else announceHold(s, row, hold);
   return { state: jobs.state(row), remaining, nextMs };
 }
 

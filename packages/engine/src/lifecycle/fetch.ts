@@ -279,6 +279,7 @@ export function leaseJobs(s: State, r: FetchFields, countMax: number, write: (ro
     if (queue === undefined) continue;
     const check = leaseCheckFor(s, queue);
     queue.askedMs = s.logTimeMs;
+    if (s.hooks.blocksQueue.first(always, s, queue, s.logTimeMs)) continue;
     while (s.granted < countMax && work.leasedBytes < fetchBytesMax && queue.grantable(s.logTimeMs) > 0) {
       // A fetch that stops early wakes the waiting fetches, which continue from here.
       if (check !== undefined && (isTagWorkSpent(s) || isSchedulerWorkSpent(s))) return s.wake(queue);

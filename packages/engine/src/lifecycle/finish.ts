@@ -27,8 +27,7 @@ export function cancelJob(s: State, row: number, reason?: string): void {
   const createdMs = s.jobs.createdMs(row);
   if (s.jobs.state(row) === JobState.active) revokeLease(s, row);
   const change = new DocumentEdit();
-  change.clearHold = s.jobs.state(row) === JobState.held;
-  if (reason !== undefined) change.facts = { ...readFacts(s, row), releaseReason: encodeUtf8(reason), heldAtMs: 0 };
+  if (reason !== undefined) change.facts = { ...readFacts(s, row), releaseReason: encodeUtf8(reason) };
   s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, change), s.logTimeMs);
   if (change.facts !== undefined) s.events.setReason(change.facts.releaseReason);
 }

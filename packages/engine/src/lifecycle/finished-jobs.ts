@@ -14,7 +14,7 @@ import { attachRecords, recordsIn } from "../core/owned-records.js";
 import { findQueueByFullName, visibleRecord } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { TextKind } from "../core/tables/arena.js";
-import { replaceField } from "../core/tables/bytes.js";
+import { noBytes, replaceField } from "../core/tables/bytes.js";
 import { findCohort, finishedIndex } from "../core/tables/cohorts.js";
 import { type FinishedState, JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
@@ -24,6 +24,7 @@ import { tenantOf } from "../core/tenant.js";
 import { bytesOfValues, referencesOfRecord, writeRequest } from "../core/values.js";
 import { expiryOf, priorityOf } from "./enqueue.js";
 import { markAsCurrent } from "./finish.js";
+import { holdsIn, restoreHolds } from "./holds.js";
 
 /** The record in which `archivedState` last found a job. */
 export const archivedJob = new ArchivedJobReader();
@@ -69,12 +70,14 @@ export function voidRecord(s: State, c: Command): { queue: Queue; values: readon
 
 /**
  * Makes `archivedJob` pending again, with no attempts used and a new expiry time. It keeps its checkpoint, result and
- * failures.
+ * failures, and is held again if one of its holds is not settled. Emits `event`, and returns the job's row.
  */
-export function revive(s: State, c: Command): Queue {
+export function revive(s: State, c: Command, event: number): number {
   const { jobs, arena } = s;
   const r = archivedJob;
   const q = request.read(r.buf, r.requestStart, r.requestEnd);
+  const document = new JobDocumentReader().read(r.buf, r.documentStart, r.documentEnd);
+  const holds = holdsIn(document);
   const { queue, values } = voidRecord(s, c);
   const row = jobs.add(r.seq);
   jobs.setQueue(row, queue.number);
@@ -91,10 +94,8 @@ export function revive(s: State, c: Command): Queue {
   writeRequest(w.reset(), s, row, q, true);
   jobs.setRequest(row, arena.put(TextKind.request, row, w.buf, 0, w.pos));
   if (r.documentEnd > r.documentStart) {
-    const document = new JobDocumentReader().read(r.buf, r.documentStart, r.documentEnd);
     const change = edit.clear(r.buf);
-    change.clearHold = true;
-    change.facts = { ...factsIn(document), attemptsBefore: 0, attemptDeadlineMs: 0, budgetHold: 0 };
+    change.facts = { ...factsIn(document), attemptsBefore: 0, attemptDeadlineMs: 0, holds: noBytes, approvedNanos: 0 };
     writeEdited(w.reset(), s, row, document, change, "memory");
     if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
   }
@@ -106,7 +107,9 @@ export function revive(s: State, c: Command): Queue {
   s.tenant = tenant;
   enter(s, row, queue, JobState.pending);
   countJobMemory(s, row, 1);
-  return queue;
+  s.emitJobEvent(event, row);
+  restoreHolds(s, row, holds);
+  return row;
 }
 
 /** Moves a finished job to another queue by writing a new record. */

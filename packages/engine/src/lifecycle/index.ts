@@ -6,22 +6,27 @@ import { defineFeature, rawCommand } from "../core/feature.js";
 import { hasRecordsFlag } from "../core/owned-records.js";
 import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
+import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
 import { fail } from "./fail.js";
 import { fetch, fetchBatch } from "./fetch.js";
 import { runFrame } from "./frame.js";
 import { heartbeat } from "./heartbeat.js";
+import { checkHolds } from "./holds.js";
+import { descendantsTable } from "./inheritance.js";
 import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { retentionCommands } from "./retention.js";
 import { step } from "./step.js";
-import { askingFlag, suspendedFlag } from "./suspension.js";
+import { suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
-  tables: [namespaceNumbers],
-  jobFlags: [hasRecordsFlag, suspendedFlag, askingFlag],
+  tables: [namespaceNumbers, descendantsTable],
+  jobFlags: [hasRecordsFlag, suspendedFlag],
+  holds: lifecycleHolds,
+  hooks: { check: checkHolds },
   commands: [
     rawCommand(Verb.ENQUEUE, enqueue),
     rawCommand(Verb.FETCH, fetch),
@@ -34,6 +39,7 @@ export const lifecycle = defineFeature({
     rawCommand(Verb.STEP, step),
     rawCommand(Verb.LIFECYCLE, runFrame),
     ...jobCommands,
+    ...decisionCommands,
     ...queueCommands,
     ...retentionCommands,
     ...leaderCommands,

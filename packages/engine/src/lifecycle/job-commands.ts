@@ -2,41 +2,29 @@
 // read their requests in place.
 
 import {
-  ApproveJobRequestReader,
   CancelJobRequestReader,
   ChangeJobPriorityRequestReader,
   MoveJobRequestReader,
-  RejectJobRequestReader,
   RetryJobRequestReader,
 } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, respondWithStatus, staleLookup } from "../core/command.js";
-import { changeDocument, edit, readFacts, updateFacts } from "../core/document.js";
 import { rawCommand } from "../core/feature.js";
 import { always } from "../core/hooks.js";
-import { noteBytesMax } from "../core/limits.js";
-import { assign, enter, leave, releaseHeld } from "../core/lists.js";
-import { countJobMemory, replacePayload, replaceRequest } from "../core/memory.js";
+import { assign, enter, leave } from "../core/lists.js";
+import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
-import {
-  createQueue,
-  findJob,
-  liveJobRow,
-  notFound,
-  queueRefusal,
-  tenantOfJob,
-  tenantOfQueue,
-} from "../core/resolve.js";
+import { createQueue, findJob, notFound, queueRefusal, tenantOfJob, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { cutText, noBytes, replaceField, textOf } from "../core/tables/bytes.js";
+import { replaceField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
 import { referencesOfJob } from "../core/values.js";
 import { expiryOf, priorityName, priorityOf } from "./enqueue.js";
-import { addTombstone, announceEnd, cancelJob, finish, freeJob } from "./finish.js";
+import { addTombstone, announceEnd, cancelJob, freeJob } from "./finish.js";
 import {
   archivedJob,
   archivedState,
@@ -46,17 +34,15 @@ import {
   revive,
   voidRecord,
 } from "./finished-jobs.js";
+import { isHeldForReview, mayCancel } from "./holds.js";
 import { interruptWorker, revokeLease } from "./leases.js";
 import { countRun } from "./statistics.js";
-import { askingFlag, endSuspension, isHeldForReview, stopAsking, suspend, suspendedFlag } from "./suspension.js";
+import { endSuspension } from "./suspension.js";
 
 export const jobCommands = [
   rawCommand(Verb.RETRY, retry),
   rawCommand(Verb.REQUEUE, requeue),
   rawCommand(Verb.CANCEL, cancel),
-  rawCommand(Verb.HOLD, hold),
-  rawCommand(Verb.APPROVE, approve),
-  rawCommand(Verb.REJECT, reject),
   rawCommand(Verb.MOVE, move),
   rawCommand(Verb.CHANGE_PRIORITY, changePriority),
   rawCommand(Verb.DELETE, deleteJob),
@@ -88,7 +74,7 @@ export function findTargetJob(s: State, c: Command): TargetJob | Refusal {
 }
 
 /** Uses the request's note as the reason of the newest event. */
-function explainEvent(s: State, c: Command): void {
+export function explainEvent(s: State, c: Command): void {
   const { noteStart, noteEnd } = reader.read(c.buf, c.start, c.end);
   s.events.setReason(c.buf, noteStart, noteEnd);
 }
@@ -99,15 +85,6 @@ export function jobNotFound(job: TargetJob): Refusal {
 
 function wrongState(message: string): Refusal {
   return refuse("WRONG_STATE", message);
-}
-
-/**
- * Returns the error of hold, approve and reject. Clients of Corvo 0.3 expect one text for a missing job and a wrong
- * state.
- */
-function cannotBe(job: TargetJob, done: string): Refusal {
-  const message = `job "${job.id}" not found or cannot be ${done} from current state`;
-  return job.state === 0 ? refuse("NOT_FOUND", message) : wrongState(message);
 }
 
 const request = new EnqueueRequestReader();
@@ -141,15 +118,14 @@ function retry(s: State, c: Command): Refusal | undefined {
   if (row < 0 && isFinished(state)) {
     const refusal = revivalRefusal(s, "retried");
     if (refusal !== undefined) return refusal;
-    const queue = revive(s, c);
-    s.events.add(EventType.retried, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
+    revive(s, c, EventType.retried);
   } else if (fromStep !== "" || fromStart) {
     const message = `Job "${job.id}" is ${jobStateNames[state]}. Only a finished job can repeat its steps, so cancel it first. If it is a child job, that also fails its parent's step.`;
     return refuse("WRONG_STATE", message, { field: fromStart ? "from_start" : "from_step" });
   } else if (
     state === JobState.scheduled ||
     state === JobState.retrying ||
-    (!c.inBulk && (state === JobState.active || s.jobs.hasFlag(row, askingFlag)))
+    (!c.inBulk && (state === JobState.active || (state === JobState.held && !isHeldForReview(s, row))))
   ) {
     s.emitJobEvent(EventType.retried, row, bringForward(s, row));
   } else return wrongState(`job "${job.id}" cannot be retried from state "${jobStateNames[state]}"`);
@@ -176,19 +152,12 @@ function requeue(s: State, c: Command): Refusal | undefined {
   const refusal = revivalRefusal(s, "requeued");
   if (refusal !== undefined) return refusal;
   const { attempt } = archivedJob;
-  const queue = revive(s, c);
-  const again = liveJobRow(s, archivedJob.seq);
+  const again = revive(s, c, EventType.requeued);
   s.jobs.touch(again);
   s.jobs.setAttempt(again, attempt);
   s.hash.mix(Hashed.requeued, archivedJob.seq, attempt);
-  s.events.add(EventType.requeued, archivedJob.seq, archivedJob.createdMs, queue, s.logTimeMs);
   if (s.needsResponse) respondWithStatus(s.out, "requeued");
   return undefined;
-}
-
-/** Reports whether an unfinished job can be cancelled. One that is held for review must usually be rejected instead. */
-export function mayCancel(s: State, row: number): boolean {
-  return !isHeldForReview(s, row) || s.hooks.mayCancelHeldJob.first(s.jobs.flags(row), s, row) === true;
 }
 
 function cancel(s: State, c: Command): Refusal | undefined {
@@ -202,161 +171,6 @@ function cancel(s: State, c: Command): Refusal | undefined {
   explainEvent(s, c);
   if (s.needsResponse) respondWithStatus(s.out, state === JobState.active ? "cancelling" : "cancelled");
   return undefined;
-}
-
-/**
- * Holds a pending, active, scheduled or retrying job until it is approved or rejected. A delayed job keeps its due
- * time.
- */
-function hold(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
-  if (isRefusal(job)) return job;
-  const { row } = job;
-  if (row < 0 || isHeldForReview(s, row)) return cannotBe(job, "held");
-  stopAsking(s, row);
-  const waits = job.state === JobState.scheduled || job.state === JobState.retrying;
-  if (job.state === JobState.active) revokeLease(s, row);
-  const queue = leave(s, row);
-  if (!waits) s.jobs.setDueMs(row, 0);
-  assign(s, row, 0);
-  updateFacts(s, row, { heldAtMs: s.logTimeMs });
-  enter(s, row, queue, JobState.held);
-  s.emitJobEvent(EventType.held, row, queue);
-  explainEvent(s, c);
-  if (s.needsResponse) respondWithStatus(s.out, "held");
-  return undefined;
-}
-
-/**
- * Approves a held job, which then runs as soon as it is due. If a budget held the job, it runs once despite the budget.
- */
-function approve(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
-  if (isRefusal(job)) return job;
-  const { row } = job;
-  const r = approveRequest.read(c.buf, c.start, c.end);
-  if (row < 0 || r.stepEnd > r.stepStart || !isHeldForReview(s, row)) return answer(s, c, job, r);
-  const refusal = s.hooks.admitApproval.first(s.jobs.flags(row), s, row);
-  if (refusal !== undefined) return refusal;
-  clearHold(s, row);
-  s.hooks.approved.each(s.jobs.flags(row), s, row);
-  s.emitJobEvent(EventType.approved, row);
-  explainEvent(s, c);
-  endHold(s, row);
-  if (s.needsResponse) respondWithStatus(s.out, jobStateNames[s.jobs.state(row)]);
-  return undefined;
-}
-
-const approveRequest = new ApproveJobRequestReader();
-
-type Decision = ApproveJobRequestReader | RejectJobRequestReader;
-
-/**
- * Approves or rejects a question that a job has asked, and the job continues either way. A bulk operation answers only the
- * questions that hold their jobs, because its preview shows no others.
- */
-function answer(s: State, c: Command, job: TargetJob, r: Decision): Refusal | undefined {
-  const { row, state } = job;
-  const step = textOf(r.buf, r.stepStart, r.stepEnd);
-  const approved = c.verb === Verb.APPROVE;
-  const flags = row < 0 || (c.inBulk && state !== JobState.held) ? 0 : s.jobs.flags(row);
-  const answered = s.hooks.answer.first(flags, s, row, { step, approved, note: c.bulkNote ?? note(r) });
-  if (isRefusal(answered)) return answered;
-  if (answered) return s.needsResponse ? void respondWithStatus(s.out, jobStateNames[s.jobs.state(row)]) : undefined;
-  if (step === "" || state === 0) return cannotBe(job, approved ? "approved" : "rejected");
-  const message = `Job "${job.id}" has no open question in step ${quoted(step)}. The question has not been asked yet, was already answered, or has timed out.`;
-  return refuse("WRONG_STATE", message, { field: "step" });
-}
-
-/** Lets a held job run, or lets it go on waiting if it is suspended. */
-function endHold(s: State, row: number): void {
-  if (s.jobs.hasFlag(row, suspendedFlag)) suspend(s, row);
-  else releaseHeld(s, row);
-}
-
-export function clearHold(s: State, row: number): void {
-  if (s.jobs.document(row) === 0) return;
-  const change = edit.clear(noBytes);
-  change.clearHold = true;
-  s.jobs.touch(row);
-  changeDocument(s, row, change);
-}
-
-const rejectRequest = new RejectJobRequestReader();
-
-/** Rejects a held job, which makes it dead. With `revise`, the job instead goes back to its queue with new content. */
-function reject(s: State, c: Command): Refusal | undefined {
-  const job = findTargetJob(s, c);
-  if (isRefusal(job)) return job;
-  const { row } = job;
-  const r = rejectRequest.read(c.buf, c.start, c.end);
-  if (row < 0 || r.stepEnd > r.stepStart || !isHeldForReview(s, row))
-    return r.revise ? cannotBeRevised(job) : answer(s, c, job, r);
-  if (r.revise) {
-    const content = r.payloadJsonEnd + r.checkpointJsonEnd + r.noteEnd > 0;
-    if (!content)
-      return refuse("REQUIRED", "To send a job back for revision, include a new payload, a new checkpoint or a note.", {
-        field: "revise",
-      });
-    const refusal = s.hooks.admitApproval.first(s.jobs.flags(row), s, row);
-    if (refusal !== undefined) return refusal;
-    revise(s, row, r);
-  } else rejected(s, row, r);
-  if (s.needsResponse) respondWithStatus(s.out, r.revise ? jobStateNames[s.jobs.state(row)] : "dead");
-  return undefined;
-}
-
-function cannotBeRevised(job: TargetJob): Refusal {
-  if (job.state === 0) return jobNotFound(job);
-  if (job.state === JobState.held)
-    return wrongState(
-      `Job "${job.id}" is waiting for an answer, so it cannot be sent back for revision. Reject its question with a note instead.`,
-    );
-  return wrongState(`Job "${job.id}" is ${jobStateNames[job.state]}. Only a held job can be sent back for revision.`);
-}
-
-function rejected(s: State, row: number, r: RejectJobRequestReader): void {
-  const seq = s.jobs.seq(row);
-  const createdMs = s.jobs.createdMs(row);
-  const change = edit.clear(r.buf);
-  change.clearHold = true;
-  if (r.noteEnd > r.noteStart) {
-    const facts = (change.facts = readFacts(s, row));
-    facts.revisionNote = note(r);
-    facts.budgetHold = 0;
-  }
-  s.jobs.touch(row);
-  s.jobs.setFailedMs(row, s.logTimeMs);
-  const queue = finish(s, row, JobState.dead, change);
-  s.events.add(EventType.rejected, seq, createdMs, queue, s.logTimeMs);
-  s.events.setReason(r.buf, r.noteStart, r.noteEnd);
-  s.events.add(EventType.dead, seq, createdMs, queue, s.logTimeMs);
-}
-
-/** Applies a revision to a held job, and gives the job all its attempts back. */
-function revise(s: State, row: number, r: RejectJobRequestReader): void {
-  const { jobs } = s;
-  jobs.touch(row);
-  const change = edit.clear(r.buf);
-  change.clearHold = true;
-  change.checkpointStart = r.checkpointJsonStart;
-  change.checkpointEnd = r.checkpointJsonEnd;
-  const facts = (change.facts = readFacts(s, row));
-  facts.revisionNote = note(r);
-  facts.revisions++;
-  facts.budgetHold = 0;
-  facts.attemptsBefore = jobs.attempt(row);
-  changeDocument(s, row, change);
-  if (r.payloadJsonEnd > r.payloadJsonStart)
-    replacePayload(s, row, r.buf.subarray(r.payloadJsonStart, r.payloadJsonEnd));
-  s.hooks.revised.each(jobs.flags(row), s, row);
-  s.emitJobEvent(EventType.revised, row);
-  s.events.setReason(r.buf, r.noteStart, r.noteEnd);
-  endHold(s, row);
-}
-
-function note(r: Decision): Uint8Array {
-  return r.buf.slice(r.noteStart, cutText(r.buf, r.noteStart, r.noteEnd, noteBytesMax));
 }
 
 const moveRequest = new MoveJobRequestReader();

@@ -1,6 +1,7 @@
 // Turns the stored bytes of live and finished jobs into records for the API.
 
 import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
 import {
   AgentConfigReader,
   ChainReader,
@@ -22,6 +23,7 @@ import type { Queue } from "../core/tables/queues.js";
 import { chainNameFor, nameFor, serverTenant, type Tenant, writtenNameFor } from "../core/tenant.js";
 import { priorityOf } from "./enqueue.js";
 import { baseDelayMs, maxDelayMs } from "./fail.js";
+import { holdsIn, rulesOf } from "./holds.js";
 import { suspendedFlag } from "./suspension.js";
 
 /** One failed attempt of a job. */
@@ -112,9 +114,10 @@ export interface JobRecord {
   agent:
     | { maxIterations: number; maxCostUsd: number; iterationTimeout: string; iteration: number; totalCostUsd: number }
     | undefined;
+  /** The job's holds. For a finished job, these are the ones that still need a decision. */
+  holds: Hold[];
+  /** The reason of a held job's first hold. */
   holdReason: string;
-  /** When the job was put on hold. */
-  heldMs: number;
   /** The note of the latest rejection or revision. */
   revisionNote: string;
   revisions: number;
@@ -292,7 +295,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
       totalCostUsd: 0,
     },
     holdReason: "",
-    heldMs: 0,
+    holds: [],
     revisionNote: "",
     revisions: 0,
     releases: 0,
@@ -348,7 +351,7 @@ const artifact = new JobArtifactReader();
 /** Adds a job's document to its record, and replaces the record's references with their values. */
 function addTexts(s: State, record: JobRecord, source: Uint8Array): void {
   const values = new LazyValues(s, record);
-  if (source.length > 0) addDocument(record, source, values);
+  if (source.length > 0) addDocument(s, record, source, values);
   values.resolve(record, "payload", record.payload, copyBytes);
   values.resolve(record, "checkpoint", record.checkpoint, copyBytes);
   values.resolve(record, "result", record.result, copyBytes);
@@ -357,13 +360,14 @@ function addTexts(s: State, record: JobRecord, source: Uint8Array): void {
   record.values = values.ranges;
 }
 
-function addDocument(record: JobRecord, source: Uint8Array, values: LazyValues): void {
+function addDocument(s: State, record: JobRecord, source: Uint8Array, values: LazyValues): void {
   const d = document.read(source, 0, source.length);
   if (d.checkpointJsonEnd > 0) record.checkpoint = source.subarray(d.checkpointJsonStart, d.checkpointJsonEnd);
   record.progress = source.subarray(d.progressJsonStart, d.progressJsonEnd);
   record.result = source.subarray(d.resultJsonStart, d.resultJsonEnd);
-  record.holdReason = textOf(source, d.holdReasonStart, d.holdReasonEnd);
-  record.heldMs = d.heldAtMs;
+  const isHeld = record.state === JobState.held;
+  record.holds = holdsIn(d).filter((hold) => isHeld || rulesOf(s, hold).needsDecision);
+  record.holdReason = (isHeld && record.holds[0]?.reason) || "";
   record.parentStep = textOf(source, d.parentStepStart, d.parentStepEnd);
   record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
   record.revisions = d.revisions;

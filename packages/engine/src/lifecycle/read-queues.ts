@@ -1,6 +1,7 @@
 // Reads queues and workers for the API, the dashboard and metrics.
 
 import { formatJobId } from "@corvo/protocol";
+import { readDocument } from "../core/document.js";
 import { always, type QueueSettings } from "../core/hooks.js";
 import type { Reason, SlotsOf } from "../core/reasons.js";
 import { canAccess, isVisible } from "../core/resolve.js";
@@ -168,8 +169,9 @@ export function heldJobs(s: State, tenant: Tenant, max: number): MarkedJob[] {
   return found;
 }
 
-function markOf({ jobs }: State, row: number): string {
-  return `${jobs.state(row)} ${jobs.attempt(row)} ${jobs.priority(row)} ${jobs.queue(row)} ${jobs.waits(row)} ${jobs.document(row)}`;
+function markOf(s: State, row: number): string {
+  const { jobs } = s;
+  return `${jobs.state(row)} ${jobs.attempt(row)} ${jobs.priority(row)} ${jobs.queue(row)} ${jobs.waits(row)} ${jobs.document(row)} ${readDocument(s, row).holdsIndex}`;
 }
 
 /** The lists of a queue, by the state of their jobs. See `listOf`. */

@@ -1,11 +1,12 @@
 // Read access to jobs, queues, workers and events between two log entries. The leader uses it before it proposes a
 // command, and so do API handlers and metrics. `Reads` adds the queries of the features to this class.
 
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { CancelJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { formatJobId, type Refusal, Verb } from "@corvo/protocol";
 import { staleLookup } from "../core/command.js";
 import { contentDigest } from "../core/digest.js";
-import { readDocument } from "../core/document.js";
+import { always } from "../core/hooks.js";
 import { checkInvariants, examine } from "../core/invariants.js";
 import { hasOthers, memoryRefusal } from "../core/memory.js";
 import type { ValueRange } from "../core/read-values.js";
@@ -42,6 +43,7 @@ import { hasValueAt, referencesOfJob, referencesOfRecord } from "../core/values.
 import type { ViewFeed } from "../core/view-feed.js";
 import { type Explanation, explain } from "./explain.js";
 import { textBytes } from "./fetch.js";
+import { holdsOf } from "./holds.js";
 import { takeValuesAhead } from "./read-ahead.js";
 import {
   archivedQueue,
@@ -238,6 +240,7 @@ export class JobReads {
       if (queue === undefined) continue;
       queue.askedMs = Math.max(nowMs, this.state.logTimeMs);
       const atMost = queue.grantable(queue.askedMs);
+      if (atMost > 0 && this.state.hooks.blocksQueue.first(always, this.state, queue, queue.askedMs)) continue;
       if (atMost === 0 || queue.scheduler === undefined) jobs += atMost;
       else jobs += Math.min(atMost, queue.plainPending + queue.scheduler.countRunnable(queue.askedMs, wanted));
     }
@@ -369,10 +372,11 @@ export class JobReads {
     return row < 0 ? undefined : traceparentOf(this.state, row);
   }
 
-  /** Returns when a job was put on hold, in Unix milliseconds, or 0 if it is not held. */
+  /** Returns when the oldest hold of a job began, in Unix milliseconds, or 0 if it is not held. */
   heldSinceMs(id: ParsedId): number {
     const row = this.rowOf(id);
-    return row < 0 || this.state.jobs.state(row) !== JobState.held ? 0 : readDocument(this.state, row).heldAtMs;
+    const since = row < 0 ? undefined : holdsOf(this.state, row).at(-1)?.createdAt;
+    return since === undefined ? 0 : timestampMs(since);
   }
 
   /** Returns the queue of an unfinished job, without reading the whole job. */

@@ -6,7 +6,6 @@ import {
   putBytes,
   putInt32,
   putPackedInt32,
-  putRange,
   putRaw,
   putText,
   putUint64,
@@ -16,7 +15,6 @@ import {
   EnqueueBatchRequestReader,
   EnqueueBatchRequestTag,
   EnqueueRequestReader,
-  EnqueueRequestTag,
   StepRequestReader,
   StepResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -28,8 +26,9 @@ import type { State } from "../core/state.js";
 import { textOf } from "../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../core/tables/job-table.js";
 import { acknowledge, stateOf } from "./ack.js";
-import { addJobs, checkJobs } from "./enqueue-list.js";
+import { addJobs, type CheckedJobs, checkJobs } from "./enqueue-list.js";
 import { type ProgressReport, progressRefusal, recordHeartbeat, recordUsage, renewLease } from "./heartbeat.js";
+import { Inheritance } from "./inheritance.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 
 const reader = new StepRequestReader();
@@ -59,15 +58,15 @@ export function step(s: State, c: Command): Refusal | undefined {
       },
     );
   }
-  const bytes = r.jobsCount === 0 ? 0 : writeChildren(r); // This may replace `w.buf`, so read that afterwards.
-  const jobs = r.jobsCount === 0 ? undefined : checkJobs(s, children.read(w.buf, 0, bytes));
+  const inheritance = r.jobsCount === 0 ? undefined : new Inheritance(s, row);
+  const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view())));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;
   const refusal = r.keep
     ? (progressRefusal(s, row, progressIn(r)) ?? applyReports(s, row, r))
     : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags));
   if (refusal !== undefined) return refusal;
   // Add the children first, while their parent still exists.
-  const outcomes = jobs && addJobs(s, jobs, StepResponseTag.jobIds);
+  const outcomes = jobs && addChildren(s, jobs, inheritance!);
   const acknowledged = r.keep ? undefined : acknowledgeStep(s, row, r, c.flags);
   const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
   if (!s.needsResponse) return undefined;
@@ -83,20 +82,36 @@ export function step(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-/**
- * Writes a step's jobs to `w` as a batch, and returns its length. Jobs without a parent get the running job as their
- * parent.
- */
-function writeChildren(r: StepRequestReader): number {
+/** Writes a step's jobs to `w` as a batch. They are the running job's children, unless they name another parent. */
+function writeChildren(r: StepRequestReader, inheritance: Inheritance): Refusal | undefined {
+  const refusal = inheritance.sizeRefusal(r.jobsCount, "jobs");
+  if (refusal !== undefined) return refusal;
   w.reset();
   for (let i = 0; i < r.jobsCount; i++) {
     job.read(r.buf, r.jobsStart[i], r.jobsEnd[i]);
     const at = beginMessage(w, EnqueueBatchRequestTag.jobs, job.end - job.start + 40);
-    putRaw(w, r.buf, job.start, job.end);
-    if (job.parentIdEnd === job.parentIdStart) putRange(w, EnqueueRequestTag.parentId, r.buf, r.jobIdStart, r.jobIdEnd);
+    if (isChild(job, inheritance)) {
+      const problem = inheritance.putChild(w, r.buf.subarray(job.start, job.end));
+      if (problem !== undefined)
+        return refuse("INVALID_VALUE", `job ${i}: ${problem}`, { field: `jobs[${i}].tags_json` });
+    } else putRaw(w, r.buf, job.start, job.end);
     endMessage(w, at);
   }
-  return w.pos;
+  return undefined;
+}
+
+function isChild({ buf, parentIdStart, parentIdEnd }: EnqueueRequestReader, { parentId }: Inheritance): boolean {
+  return parentIdEnd === parentIdStart || textOf(buf, parentIdStart, parentIdEnd) === parentId;
+}
+
+function addChildren(s: State, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
+  const firstSeq = s.lastSeq + s.idStep;
+  const outcomes = addJobs(s, jobs, StepResponseTag.jobIds);
+  for (let seq = firstSeq; seq <= s.lastSeq; seq += s.idStep) {
+    const row = liveJobRow(s, seq);
+    if (row !== -1 && isChild(s.readRequest(row, job), inheritance)) inheritance.adopt(row);
+  }
+  return outcomes;
 }
 
 function refusalOf(s: State, row: number, r: StepRequestReader, flags: number): Refusal | undefined {

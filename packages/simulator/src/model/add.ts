@@ -4,8 +4,8 @@
 import type { ChainSpec, EnqueueStatus, NewJob } from "./command.js";
 import { durationMs } from "./duration.js";
 import { joinGroup } from "./groups.js";
+import { hold } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
-import { hold } from "./operator-verbs.js";
 import type { Schedule } from "./schedules.js";
 import { merge, startInSequence, willMerge } from "./sequences.js";
 import { idempotencyLock, type Job, lockName, priorityOf, type State } from "./state.js";
@@ -106,7 +106,10 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     releaseReason: "",
     delayed: delayed !== undefined,
     overruled: false,
-    holdReason: "",
+    holds: [],
+    holdIds: [],
+    descendantCostNanos: 0,
+    undecidedHolds: 0,
     batchId: given.batchId ?? "",
     chainSpec: of?.spec ?? given.chain,
     chainId: of?.chain?.id ?? given.chainId ?? "",
@@ -136,7 +139,8 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   if (job.dueMs === undefined) state.makePending(job);
   // A schedule has no caller who could get the error about an unknown limit, so its job is held instead.
   const unknown = unknownLimit(state, job);
-  if (unknown) state.endings.push(() => ended(job) || hold(state, job, unknown.message!));
+  if (unknown)
+    state.endings.push(() => ended(job) || hold(state, job, { kind: "unknown_limit", reason: unknown.message! }));
   else joinLimits(state, job);
   return { jobId: job.id, status: job.state as "pending" | "scheduled" };
 }

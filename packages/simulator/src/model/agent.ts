@@ -1,12 +1,12 @@
-// Agent jobs in the model: iterations, limits, approval policies, revisions and replays.
+// Agent jobs in the model: iterations, limits, approval policies and replays.
 
-import { nanos } from "./budgets.js";
+import { agentCost, maxCostOf, nanos } from "./budgets.js";
 import type { AckItem, Agent, CommandOf, IterationRecord, Outcome } from "./command.js";
-import { joinLimits, unknownLimit } from "./limits.js";
+import type { Hold } from "./holds.js";
+import { withAncestors } from "./inheritance.js";
 import type { Handlers, Job, State } from "./state.js";
-import { rewindSteps } from "./steps.js";
 
-export const agentCommands: Handlers = { revise, setPolicy };
+export const agentCommands: Handlers = { setPolicy };
 
 const iterationsKept = 1000;
 const noLimits: Agent = { maxIterations: 0, maxCostUsd: 0, iterationTimeout: "" };
@@ -23,7 +23,7 @@ export function agentWord(given: string | undefined): "" | "continue" | "hold" |
 }
 
 /**
- * Records the end of an agent's iteration. Returns the reason if the job must be held. The caller completes a job that
+ * Records the end of an agent's iteration. Returns a hold if the job must be held. The caller completes a job that
  * is `done`.
  */
 export function endIteration(
@@ -31,21 +31,22 @@ export function endIteration(
   job: Job,
   item: AckItem,
   word: "" | "continue" | "hold" | "done",
-): string | undefined {
+): Omit<Hold, "id"> | undefined {
   const { iteration } = job;
   job.agentCostNanos += nanos(item.usage?.costUsd ?? 0);
   job.note = "";
+  job.approved = undefined;
   job.iterationEndsServingMs = undefined;
   job.attemptsBefore = job.attempt;
   const continues = word === "continue" || word === "hold";
-  const held = continues ? holdReason(state, job, item, word) : undefined;
+  const held = continues ? holdAfter(state, job, item, word) : undefined;
   if (item.checkpoint) job.checkpoint = item.checkpoint;
   job.iterations.push({
     id: ++job.iterationsTotal,
     iteration,
     status: !continues ? "done" : held === undefined ? "continue" : "hold",
     checkpoint: job.checkpoint,
-    holdReason: held ?? "",
+    holdReason: held?.reason ?? "",
     result: item.result ?? "",
     costUsd: nanos(item.usage?.costUsd ?? 0) / 1e9,
   });
@@ -53,18 +54,23 @@ export function endIteration(
   return held;
 }
 
-function holdReason(state: State, job: Job, item: AckItem, word: "continue" | "hold"): string | undefined {
+function holdAfter(state: State, job: Job, item: AckItem, word: "continue" | "hold"): Omit<Hold, "id"> | undefined {
   const own = item.holdReason?.trim() ? item.holdReason : undefined;
-  if (word === "hold") return own ?? "";
+  if (word === "hold") return { kind: "handler", reason: own ?? "" };
   const policy = state.policies.findLast((one) => matches(job, one));
-  if (policy) return own ?? `approval policy matched: ${policy.name}`;
+  if (policy) return { kind: "policy", reason: own ?? `approval policy matched: ${policy.name}` };
   job.iteration++;
-  const { maxIterations, maxCostUsd } = job.agent ?? noLimits;
-  if (maxIterations > 0 && job.iteration > maxIterations) return own ?? `max_iterations exceeded (${maxIterations})`;
-  const max = nanos(maxCostUsd);
-  if (max > 0 && job.agentCostNanos > max)
-    return own ?? `max_cost_usd exceeded (${(job.agentCostNanos / 1e9).toFixed(4)} > ${(max / 1e9).toFixed(4)})`;
-  return undefined;
+  const { maxIterations } = job.agent ?? noLimits;
+  if (maxIterations > 0 && job.iteration > maxIterations)
+    return { kind: "max_iterations", reason: own ?? `max_iterations exceeded (${maxIterations})` };
+  const over = [job, ...withAncestors(state, job)].find((one) => agentCost(one) > maxCostOf(one));
+  const usd = (amount: number): string => (amount / 1e9).toFixed(4);
+  return (
+    over && {
+      kind: "max_cost",
+      reason: own ?? `max_cost_usd exceeded (${usd(agentCost(over))} > ${usd(maxCostOf(over))})`,
+    }
+  );
 }
 
 /** Reports whether an approval policy applies to a job. A policy without conditions never does. */
@@ -74,7 +80,7 @@ function matches(job: Job, policy: CommandOf<"setPolicy">): boolean {
   const conditions = [
     policy.queue && job.queue === policy.queue,
     policy.tagKey && tags[policy.tagKey] === policy.tagValue,
-    policy.minCostUsd !== undefined && job.agentCostNanos >= nanos(policy.minCostUsd),
+    policy.minCostUsd !== undefined && agentCost(job) >= nanos(policy.minCostUsd),
     policy.minIteration > 0 && job.iteration >= policy.minIteration,
   ];
   const present = [policy.queue, policy.tagKey, policy.minCostUsd !== undefined, policy.minIteration > 0];
@@ -85,30 +91,6 @@ function matches(job: Job, policy: CommandOf<"setPolicy">): boolean {
 function setPolicy(state: State, command: CommandOf<"setPolicy">): Outcome {
   state.policies.push(command);
   return { kind: "policy", name: command.name, mode: command.mode || "any", enabled: command.enabled };
-}
-
-/** Sends a held job back with another payload, another checkpoint or a note. */
-function revise(state: State, command: CommandOf<"revise">): Outcome {
-  const job = state.jobs.get(command.jobId);
-  if (!job)
-    return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message: `job "${command.jobId}" not found` };
-  const message = `Job "${command.jobId}" is ${job.state}. Only a held job can be sent back for revision.`;
-  if (job.state !== "held") return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE", message };
-  if (job.isAsking) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  const { payload, checkpoint, note } = command;
-  if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
-  const unknown = job.uses.length === 0 && unknownLimit(state, job);
-  if (unknown) return unknown;
-  if (job.uses.length === 0) joinLimits(state, job);
-  if (payload) job.payload = payload;
-  if (checkpoint) job.checkpoint = checkpoint;
-  job.note = note;
-  job.revisions++;
-  job.attemptsBefore = job.attempt;
-  if (job.holdsUpSequence) rewindSteps(job, {});
-  job.holdReason = "";
-  state.releaseHeld(job);
-  return { kind: "done", status: job.state };
 }
 
 /** Returns the job to replay and the checkpoint to start from, or an error. */

@@ -1,7 +1,9 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
-import { cancelJob, hold } from "./operator-verbs.js";
+import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
+import { withAncestors } from "./inheritance.js";
+import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
 import type { Step } from "./steps.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
@@ -66,7 +68,7 @@ function average(state: State, queue: string): number {
   return costs.length === 0 ? 0 : costs.reduce((sum, cost) => sum + cost, 0) / costs.length;
 }
 
-function tagTargets(job: Job): string[] {
+export function tagTargets(job: Job): string[] {
   const tags = Object.entries(job.tags ? (JSON.parse(job.tags) as Record<string, unknown>) : {});
   return tags
     .filter(([, value]) => typeof value === "string")
@@ -79,10 +81,11 @@ function isFor({ namespace }: Budget, queue: string): boolean {
 }
 
 function budgetsOf(state: State, job: Job): Budget[] {
-  const targets = tagTargets(job);
+  const targets = [...tagTargets(job), ...(job.lineage?.tags ?? [])];
+  const queues = [job.queue, ...(job.lineage?.queues ?? [])];
   const own = state.budgets.filter((budget) => isFor(budget, job.queue));
   return own.filter(
-    ({ scope, target }) => scope === "global" || (scope === "queue" ? target === job.queue : targets.includes(target)),
+    ({ scope, target }) => scope === "global" || (scope === "queue" ? queues : targets).includes(target),
   );
 }
 
@@ -100,53 +103,67 @@ function strictest(budgets: readonly Budget[]): OnExceed | undefined {
   return strictness.findLast((action) => budgets.some((budget) => budget.onExceed === action));
 }
 
-function tagReached(state: State, job: Job): string | undefined {
-  const targets = tagTargets(job);
-  const own = state.budgets.filter((budget) => isFor(budget, job.queue));
-  const reached = own.filter(
-    (b) => b.scope === "tag" && targets.includes(b.target) && b.onExceed !== "alert_only" && dailyReached(state, b),
-  );
-  // Budgets of the whole server are reported first.
-  const first = reached.some(({ namespace }) => namespace === "")
-    ? reached.filter(({ namespace }) => namespace === "")
-    : reached;
-  return targets.find((target) => first.some((budget) => budget.target === target));
-}
-
-/** Returns an error if a budget with `reject` is exceeded for one of the queues. The whole fetch then fails. */
-export function fetchRefusal(state: State, queues: readonly string[]): Outcome | undefined {
-  const queue = queues.find((name) => verdict(state, name) === "reject");
-  return queue === undefined
-    ? undefined
-    : {
-        kind: "refused",
-        code: "invalid_argument",
-        reason: "BUDGET_EXCEEDED",
-        message: `budget exceeded for queue "${ownNameOf(queue)}"`,
-      };
-}
-
-/** Returns the reason if a budget requires holding this job instead of leasing it. */
-export function mustHold(state: State, job: Job): string | undefined {
-  if (job.overruled) return undefined;
+/** Returns why a spent budget keeps a job from starting. */
+function spentReason(state: State, job: Job): string | undefined {
   const action = verdict(state, job.queue);
   if (action === "hold" || action === "reject") return `budget exceeded for queue "${ownNameOf(job.queue)}"`;
-  const tag = tagReached(state, job);
-  return tag && `budget exceeded for tag "${tag}"`;
+  const reached = budgetsOf(state, job).filter((one) => one.onExceed !== "alert_only" && dailyReached(state, one));
+  // The job's own tags are reported before what it has inherited, and the server's budgets before the namespace's.
+  const { queues = [], tags = [] } = job.lineage ?? {};
+  const [first] = [tagTargets(job), [...queues, ...tags]].flatMap((targets) =>
+    ["", namespaceOf(job.queue)].flatMap((owner) =>
+      targets.flatMap((target) => reached.filter((one) => one.namespace === owner && one.target === target)),
+    ),
+  );
+  return first && `budget exceeded for ${first.scope} "${ownNameOf(first.target)}"`;
 }
 
-export function holdForBudget(state: State, job: Job, reason: string, why: Job["budgetHold"]): void {
+export const isRejected = (state: State, queue: string): boolean => verdict(state, queue) === "reject";
+
+/** Returns an error if budgets reject all queues of a fetch. */
+export function fetchRefusal(state: State, queues: readonly string[]): Outcome | undefined {
+  if (queues.length === 0 || !queues.every((queue) => isRejected(state, queue))) return undefined;
+  const message = `budget exceeded for queue "${ownNameOf(queues[0])}"`;
+  return { kind: "refused", code: "invalid_argument", reason: "BUDGET_EXCEEDED", message };
+}
+
+/** Returns a hold if a budget requires holding this job instead of leasing it. */
+export function mustHold(state: State, job: Job): Omit<Hold, "id"> | undefined {
+  if (job.overruled || job.reservesFirst) return undefined;
+  const reason = spentReason(state, job);
+  if (reason) return { kind: "budget", reason };
+  if (!isAncestorOverLimit(state, job)) return undefined;
+  return { kind: "job_budget", reason: "an ancestor has exceeded its max_cost_usd or a per-job budget" };
+}
+
+const isOverPerJobBudget = (state: State, job: Job): boolean =>
+  (perJobVerdict(state, job) ?? "alert_only") !== "alert_only";
+
+function isAncestorOverLimit(state: State, job: Job): boolean {
+  const paying = job.fence > 0 ? [] : withAncestors(state, job).filter((one) => one.descendantCostNanos > 0);
+  return paying.some((one) => agentCost(one) > maxCostOf(one) || isOverPerJobBudget(state, job));
+}
+
+export function holdForBudget(state: State, job: Job, content: Omit<Hold, "id">): void {
   job.leaseLost ||= job.state === "active";
-  hold(state, job, reason);
-  job.budgetHold = why;
-  state.budgetHeld.push(job);
+  hold(state, job, content);
 }
 
-/** Returns the job's budget with the lowest per-job limit. The strictest action wins a tie. */
-export function perJobBudget(state: State, job: Job): Budget | undefined {
-  return budgetsOf(state, job)
-    .filter((budget) => budget.perJob !== undefined)
-    .sort((a, b) => a.perJob! - b.perJob! || strictness.indexOf(b.onExceed) - strictness.indexOf(a.onExceed))[0];
+export const agentCost = (job: Job): number => job.agentCostNanos + job.descendantCostNanos;
+
+export function maxCostOf({ agent, lineage }: Job): number {
+  return Math.min(nanos(agent?.maxCostUsd ?? 0) || Infinity, lineage?.maxCostNanos ?? Infinity);
+}
+
+function overPerJobLimit(state: State, job: Job, amount: number): Budget[] {
+  return budgetsOf(state, job).filter(
+    ({ perJob = Infinity }) => job.costNanos + job.descendantCostNanos + amount > perJob,
+  );
+}
+
+/** Returns the strictest action of the per-job limits that a job or its ancestors would exceed with this amount. */
+export function perJobVerdict(state: State, job: Job, amount = 0): OnExceed | undefined {
+  return strictest(withAncestors(state, job).flatMap((one) => overPerJobLimit(state, one, amount)));
 }
 
 export function isReport(usage: UsageReport | undefined): usage is UsageReport {
@@ -157,7 +174,7 @@ export function isReport(usage: UsageReport | undefined): usage is UsageReport {
 }
 
 /** Records a usage report in the ledger, the budgets and the job. */
-export function charge(state: State, job: Job, usage: UsageReport, byAck: boolean): void {
+export function charge(state: State, job: Job, usage: UsageReport, byAck: boolean, wasReserved = false): void {
   const cost = nanos(usage.costUsd);
   const model = (usage.model ?? "").trim();
   state.reports.push({
@@ -175,23 +192,29 @@ export function charge(state: State, job: Job, usage: UsageReport, byAck: boolea
     budget.day = today(state);
   }
   job.costNanos += cost;
+  for (const ancestor of withAncestors(state, job).slice(0, -1)) ancestor.descendantCostNanos += cost;
+  if (cost > 0 && !wasReserved) job.reservesFirst = false;
 }
 
-/** Returns true if a running job has cost more than its lowest per-job budget, which may then hold or cancel it. */
+/** Returns true if a running job is over a per-job budget, which may then hold or cancel it. */
 export function enforcePerJobBudget(state: State, job: Job): boolean {
-  const budget = perJobBudget(state, job);
-  if (!budget || job.costNanos <= budget.perJob!) return false;
-  if (budget.onExceed === "hold") holdForBudget(state, job, `per-job budget exceeded for job "${job.id}"`, "perJob");
-  else if (budget.onExceed === "reject") cancelJob(state, job);
-  return true;
+  const action = perJobVerdict(state, job);
+  if (action === "hold")
+    holdForBudget(state, job, { kind: "job_budget", reason: `per-job budget exceeded for job "${job.id}"` });
+  else if (action === "reject") cancelJob(state, job);
+  return action !== undefined;
 }
 
-/** Replaces a step's reservation, if it has one, with its usage. */
-export function chargeStep(state: State, job: Job, step: Step, usage: UsageReport | undefined): void {
-  if (step.reservedNanos > 0) job.reservedMade = ++state.made;
+/** Replaces a step's reservation, if it has one, with its usage. Without a report, the reservation is the usage. */
+export function chargeStep(state: State, job: Job, step: Step, reported: UsageReport | undefined): void {
+  const wasReserved = step.reservedNanos > 0;
+  const usage = reported ?? { costUsd: step.reservedNanos / 1e9 };
+  if (wasReserved) job.reservedMade = ++state.made;
+  step.costEstimated ||= wasReserved && !reported;
+  const wasCovered = nanos(usage.costUsd) <= step.reservedNanos;
   step.reservedNanos = 0;
   if (!isReport(usage)) return;
-  charge(state, job, usage, false);
+  charge(state, job, usage, false, wasCovered);
   step.costNanos += nanos(usage.costUsd);
   job.agentCostNanos += nanos(usage.costUsd);
 }
@@ -205,24 +228,45 @@ function reservedIn(state: State, budget: Budget): number {
   return reservedBy(counted.filter((job) => budgetsOf(state, job).includes(budget)));
 }
 
-/** Returns the actions of the limits that a job would exceed by spending this amount, with or without all reservations. */
-function exceededBy(state: State, job: Job, amount: number, withReserved = false): OnExceed[] {
-  const own = amount + (withReserved ? reservedBy([job]) : 0);
-  const budgets = budgetsOf(state, job).filter((budget) => {
-    const daily = spent(state, budget) + amount + (withReserved ? reservedIn(state, budget) : 0);
-    return daily > (budget.daily ?? Infinity) || job.costNanos + own > (budget.perJob ?? Infinity);
-  });
-  const actions: OnExceed[] = budgets.map(({ onExceed }) => onExceed).filter((action) => action !== "alert_only");
-  return job.agentCostNanos + own > (nanos(job.agent?.maxCostUsd ?? 0) || Infinity) ? [...actions, "hold"] : actions;
+interface Exceeded {
+  name: string;
+  action: OnExceed;
 }
 
-/** Decides about a reservation. A person's approval lets one reservation through that does not fit. */
-export function reserve(state: State, job: Job, amount: number): "granted" | "wait" | "hold" | "reject" {
-  if (exceededBy(state, job, amount, true).length > 0) {
-    const actions = exceededBy(state, job, amount);
-    if (!job.overruled) return actions.includes("reject") ? "reject" : actions.length > 0 ? "hold" : "wait";
-    job.overruled = false;
+const limitOf = (kind: string, { namespace, scope, target, onExceed }: Budget): Exceeded => ({
+  name: `${kind} ${namespace} ${scope} ${target}`,
+  action: onExceed,
+});
+
+/** Returns the limits that a job would exceed by spending this amount, with or without all reservations. */
+export function exceededBy(state: State, job: Job, amount: number, withReserved = false): Exceeded[] {
+  const daily = budgetsOf(state, job).filter(
+    (budget) =>
+      spent(state, budget) + amount + (withReserved ? reservedIn(state, budget) : 0) > (budget.daily ?? Infinity),
+  );
+  const limits = daily.map((budget) => limitOf("daily", budget));
+  for (const one of withAncestors(state, job)) {
+    const family = state.unfinished().filter((other) => other === one || other.lineage?.ancestors.includes(one));
+    const added = amount + (withReserved ? reservedBy(family) : 0);
+    limits.push(...overPerJobLimit(state, one, added).map((budget) => limitOf(one.id, budget)));
+    if (agentCost(one) + added > maxCostOf(one)) limits.push({ name: one.id, action: "hold" });
   }
+  return limits.filter(({ action }) => action !== "alert_only");
+}
+
+/** Decides about a reservation. An approval covers its own step, amount and limits, unless a budget rejects that. */
+export function reserve(state: State, job: Job, step: string, amount: number): "granted" | "wait" | "hold" | "reject" {
+  job.reservesFirst = true;
+  const isApproved = job.approved?.step === step && amount <= job.approved.nanos!;
+  const counts = ({ name, action }: Exceeded): boolean =>
+    !isApproved || action === "reject" || !job.approved!.limits!.includes(name);
+  if (exceededBy(state, job, amount, true).some(counts)) {
+    const actions = exceededBy(state, job, amount)
+      .filter(counts)
+      .map(({ action }) => action);
+    return actions.includes("reject") ? "reject" : actions.length > 0 ? "hold" : "wait";
+  }
+  if (isApproved) job.approved = undefined;
   job.reservedMade = ++state.made;
   return "granted";
 }
@@ -249,7 +293,7 @@ export function nextFoldMs(state: State): number {
 }
 
 /** Makes the next tick review the jobs that budgets hold. */
-function releaseSoon(state: State): void {
+export function releaseSoon(state: State): void {
   state.releaseMs = state.nowMs;
   state.releaseMade ||= ++state.made;
 }
@@ -274,16 +318,15 @@ export function foldBuckets(state: State): void {
 export function releaseDue(state: State): void {
   state.releaseMs = undefined;
   for (const job of [...state.budgetHeld]) {
-    const limit = perJobBudget(state, job);
-    const over = limit !== undefined && limit.onExceed !== "alert_only" && job.costNanos > limit.perJob!;
-    const stays =
-      job.budgetHold === "perJob"
-        ? over
-        : ["hold", "reject"].includes(verdict(state, job.queue) ?? "") || tagReached(state, job) !== undefined;
-    if (typeof job.budgetHold === "number" ? exceededBy(state, job, job.budgetHold).length > 0 : stays) continue;
-    job.holdReason = "";
-    state.makePending(job);
+    const held = job.holds.find(isBudgetHold)!;
+    if (!stillOverBudget(state, job, held)) endHold(state, job, held);
   }
+}
+
+export function stillOverBudget(state: State, job: Job, held: Hold): boolean {
+  if (held.kind === "reservation") return exceededBy(state, job, held.nanos!).length > 0;
+  if (held.kind === "budget") return spentReason(state, job) !== undefined;
+  return isOverPerJobBudget(state, job) || isAncestorOverLimit(state, job);
 }
 
 function setBudget(state: State, command: CommandOf<"setBudget">): Outcome {

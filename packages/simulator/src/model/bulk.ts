@@ -37,11 +37,10 @@ export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
   return { kind: "bulk", outcomes };
 }
 
-/** A bulk action never takes a job from its worker, retries no held job, and answers only questions that hold a job. */
+/** A bulk action never takes a job from its worker, and retries no held job. */
 function doOne(state: State, action: Parameters<typeof single>[0], jobId: string, run: Run): BulkWord {
   const job = state.jobs.get(jobId);
-  if (action.action === "retry" && (job?.state === "active" || job?.isAsking)) return "wrong_state";
-  if (["approve", "reject"].includes(action.action) && job && job.state !== "held") return "wrong_state";
+  if (action.action === "retry" && (job?.state === "active" || job?.state === "held")) return "wrong_state";
   return wordOf(run(single(action, jobId)), state.jobs.has(jobId));
 }
 

@@ -268,11 +268,20 @@ type HandWrittenCommand =
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
   | ({ verb: "lifecycle"; correlation: number; fetchCount: number; acks: AckItem[]; enqueues: NewJob[] } & FetchFrom)
-  | { verb: JobVerb; jobId: string; step?: string; note?: string; fromStep?: string; fromStart?: boolean }
+  | { verb: JobVerb; jobId: string; holdId?: string; note?: string; fromStep?: string; fromStart?: boolean }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
   | { verb: "writeSteps"; updates: StepUpdate[] }
   | { verb: "signal"; jobId: string; queue?: string; uniqueKey?: string; name: string; value: string }
-  | { verb: "revise"; jobId: string; payload: string; checkpoint: string; note: string }
+  | {
+      verb: "revise";
+      jobId: string;
+      payload: string;
+      checkpoint: string;
+      note: string;
+      holdId?: string;
+      fromStep?: string;
+      fromStart?: boolean;
+    }
   | {
       verb: "setBudget";
       scope: "queue" | "tag" | "global";

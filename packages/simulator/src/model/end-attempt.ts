@@ -1,11 +1,11 @@
 // The two ways in which a worker ends an attempt in the model: an ack, or a failure with its back-off.
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
-import { charge, isReport, nanos, perJobBudget } from "./budgets.js";
+import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
+import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
-import { hold } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { closeSteps } from "./steps.js";
 
@@ -28,8 +28,7 @@ export function failAttempt(
   state.queue(job.queue).failed++;
   const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   if (remaining === 0 && job.flow?.sequence?.holdOnFailure) {
-    hold(state, job, "the job failed, and its sequence has hold_on_failure");
-    job.holdsUpSequence = true;
+    hold(state, job, { kind: "failed_sequence", reason: "the job failed, and its sequence has hold_on_failure" });
     job.failedMs = state.nowMs;
   } else if (remaining === 0) state.die(job, error);
   else {
@@ -68,8 +67,7 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
       `Invalid value "${item.agentStatus?.trim().toLowerCase()}" for "agent_status": use "continue", "hold" or "done".`,
     );
   if (isReport(item.usage)) {
-    const budget = perJobBudget(state, job);
-    if (budget?.onExceed === "reject" && job.costNanos + nanos(item.usage.costUsd) > budget.perJob!) {
+    if (perJobVerdict(state, job, nanos(item.usage.costUsd)) === "reject") {
       const message = `per-job budget exceeded for job "${item.jobId}"`;
       return {
         status: "budget_exceeded",
@@ -90,14 +88,12 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   const status = !continues ? "acked" : held === undefined ? "continued" : "held";
   job.suspicion = undefined;
   if (status === "continued") state.makePending(job);
+  else if (held) hold(state, job, held);
   else {
     state.endLease(job);
-    job.state = status === "held" ? "held" : "completed";
-    job.holdReason = held ?? "";
-    if (status === "acked") {
-      job.completedMs = state.nowMs;
-      state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
-    }
+    job.state = "completed";
+    job.completedMs = state.nowMs;
+    state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
   }
   if (word === "continue" && job.steps.length > 0) {
     closeSteps(state, job);
@@ -107,7 +103,7 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   }
   return {
     status,
-    agent: agentLimits(job) && { state: job.state, holdReason: job.holdReason, iteration: job.iteration },
+    agent: agentLimits(job) && { state: job.state, holdReason: held?.reason ?? "", iteration: job.iteration },
   };
 }
 

@@ -1,7 +1,7 @@
 // Leases jobs to workers in the model. A grant is a job as a fetch returns it.
 
 import { agentLimits } from "./agent.js";
-import { holdForBudget, mustHold } from "./budgets.js";
+import { holdForBudget, isRejected, mustHold } from "./budgets.js";
 import type { FetchFrom, Grant, Outcome } from "./command.js";
 import { durationMs } from "./duration.js";
 import { groupOf, nextJob, takeTurn } from "./groups.js";
@@ -44,16 +44,16 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
   // Each fetch without a name counts as a process of its own.
   const processName = from.workerId || from.hostname ? [from.workerId, from.hostname] : state.fences;
   for (const name of from.queues) {
-    const queue = state.queues.get(name);
+    const queue = isRejected(state, name) ? undefined : state.queues.get(name);
     while (queue && grants.length < countMax && state.roomIn(queue) > 0) {
       const job = nextJob(state, queue);
       if (!job) break;
       const isLastAttempt = job.attempt + 1 >= job.maxRetries;
       const isAhead = grants.length >= (from.freeSlots ?? Infinity);
       if (isAhead && (isLastAttempt || job.suspicion || mustStartNow(state, job))) break;
-      const reason = mustHold(state, job);
-      if (reason) {
-        holdForBudget(state, job, reason, "spent");
+      const hold = mustHold(state, job);
+      if (hold) {
+        holdForBudget(state, job, hold);
         continue;
       }
       if (saveRoom(state, job)) continue;

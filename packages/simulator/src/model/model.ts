@@ -3,7 +3,7 @@
 
 import { setDepthLimit } from "./admit.js";
 import { agentCommands } from "./agent.js";
-import { budgetCommands, budgetRecord } from "./budgets.js";
+import { budgetCommands, budgetRecord, isRejected } from "./budgets.js";
 import { bulk, bulkTaskRecord, cancelBulkTask, isTemporary, serialOfTask, startBulkTask } from "./bulk.js";
 import type {
   BatchRecord,
@@ -23,6 +23,7 @@ import type {
 } from "./command.js";
 import { repeated } from "./grant.js";
 import { groupCommands, nextJob } from "./groups.js";
+import { decisionCommands } from "./holds.js";
 import { allKeys, limitCommands, opensMs, refill, stopSaving } from "./limits.js";
 import { operatorCommands } from "./operator-verbs.js";
 import { scheduleCommands, scheduleRecord, serialOf, temporaryId } from "./schedules.js";
@@ -47,6 +48,7 @@ import {
 const handlers: Handlers = {
   ...workerCommands,
   ...operatorCommands,
+  ...decisionCommands,
   ...agentCommands,
   ...budgetCommands,
   ...scheduleCommands,
@@ -276,7 +278,12 @@ export class Model {
   fetchable(queues: readonly string[]): boolean {
     return queues.some((name) => {
       const queue = this.state.queues.get(name);
-      return queue !== undefined && nextJob(this.state, queue) !== undefined && this.state.roomIn(queue) > 0;
+      return (
+        queue !== undefined &&
+        !isRejected(this.state, queue.name) &&
+        nextJob(this.state, queue) !== undefined &&
+        this.state.roomIn(queue) > 0
+      );
     });
   }
 

@@ -1,14 +1,15 @@
 // The commands with which operators manage jobs and queues, in the model.
 
+import { releaseSoon } from "./budgets.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
+import { type Hold, hold, needsDecision, restoreHolds } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
-import { answer } from "./step-verbs.js";
 import { findStep, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
@@ -21,18 +22,25 @@ export const operatorCommands: Handlers = {
   setThrottle,
 };
 
+type PlainVerb = Exclude<JobVerb, "approve" | "reject">;
+
+/** Says despite which holds a command treats a held job like a scheduled one. */
+const despite: Partial<Record<PlainVerb, (one: Hold) => boolean>> = {
+  retry: ({ kind }) => kind === "question",
+  cancel: ({ kind }) => kind === "question" || kind === "failed_sequence",
+  hold: (one) => !needsDecision(one),
+};
+
 /** The states in which each command is allowed. */
-const from: Record<JobVerb, readonly JobState[]> = {
+const from: Record<PlainVerb, readonly JobState[]> = {
   retry: ["dead", "cancelled", "completed", "scheduled", "retrying", "active"],
   requeue: ["dead"],
   cancel: ["pending", "active", "scheduled", "retrying"],
   hold: ["pending", "active", "scheduled", "retrying"],
-  approve: ["held"],
-  reject: ["held"],
   delete: ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"],
 };
 
-function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
+function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   const job = state.jobs.get(command.jobId);
   if (!job)
     return {
@@ -42,12 +50,10 @@ function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, undefined),
     };
   const { verb, fromStep, fromStart } = command;
-  const answered = (verb === "approve" || verb === "reject") && answer(state, job, { ...command, verb });
-  if (answered) return answered;
   if ((fromStep || fromStart) && !ended(job))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  // A job that only a question holds is treated like any other suspended job.
-  if (!from[verb].includes(job.isAsking ? "scheduled" : job.state) && !(verb === "cancel" && job.holdsUpSequence)) {
+  const isFree = job.state === "held" && job.holds.every((one) => despite[verb]?.(one));
+  if (!from[verb].includes(isFree ? "scheduled" : job.state)) {
     return {
       kind: "refused",
       code: "failed_precondition",
@@ -58,7 +64,7 @@ function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
   const holder = ended(job) && command.verb !== "delete" ? state.holder(job.lock) : undefined;
   if (holder && holder !== job.id)
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
-  const joinsLimits = ended(job) ? command.verb !== "delete" : command.verb === "approve" && job.uses.length === 0;
+  const joinsLimits = ended(job) && command.verb !== "delete";
   const unknown = joinsLimits && unknownLimit(state, job);
   if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
@@ -70,15 +76,12 @@ function jobVerb(state: State, command: CommandOf<JobVerb>): Outcome {
 /** Returns the error message that clients of Corvo 0.3 expect, if there is one. */
 function refusalText(verb: JobVerb, jobId: string, state: JobState | undefined): string | undefined {
   if (verb === "requeue") return undefined;
-  if (verb === "hold" || verb === "approve" || verb === "reject") {
-    const done = { hold: "held", approve: "approved", reject: "rejected" }[verb];
-    return `job "${jobId}" not found or cannot be ${done} from current state`;
-  }
+  if (verb === "hold") return `job "${jobId}" not found or cannot be held from current state`;
   if (state === undefined) return `job "${jobId}" not found`;
   return `job "${jobId}" cannot be ${verb === "retry" ? "retried" : "cancelled"} from state "${state}"`;
 }
 
-const steps: Record<JobVerb, (state: State, job: Job) => string> = {
+const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
   /** A finished job restarts at attempt 0. A waiting or stuck one only runs earlier. */
   retry(state, job) {
     if (ended(job)) {
@@ -87,7 +90,7 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
     } else {
       job.leaseLost ||= job.state === "active";
       job.suspension = undefined;
-      job.holdReason = "";
+      job.holds = [];
       if (job.expireMs !== undefined && !job.expiryOver) job.expireMs = state.nowMs + job.expireAfterMs!;
       state.makePending(job);
     }
@@ -107,24 +110,8 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
   },
   hold(state, job) {
     job.leaseLost ||= job.state === "active";
-    job.isAsking = false;
-    hold(state, job, "");
+    hold(state, job, { kind: "operator", reason: "" });
     return "held";
-  },
-  approve(state, job) {
-    if (job.budgetHold) job.overruled = true;
-    if (job.holdsUpSequence) {
-      job.attempt = job.attemptsBefore = 0;
-      rewindSteps(job, {});
-    }
-    job.holdReason = "";
-    state.releaseHeld(job);
-    return job.state;
-  },
-  reject(state, job) {
-    job.holdReason = "";
-    state.die(job, "job rejected");
-    return "dead";
   },
   delete(state, job) {
     state.remove(job);
@@ -132,17 +119,8 @@ const steps: Record<JobVerb, (state: State, job: Job) => string> = {
   },
 };
 
-export function hold(state: State, job: Job, reason: string): void {
-  state.leaveLine(job);
-  state.endLease(job);
-  job.state = "held";
-  job.holdReason = reason;
-  job.takesMerges = false;
-}
-
 export function cancelJob(state: State, job: Job): void {
-  state.noLongerHeld(job);
-  job.holdReason = "";
+  state.stopReviewing(job);
   job.leaseLost ||= job.state === "active";
   state.leaveLine(job);
   job.state = "cancelled";
@@ -160,8 +138,8 @@ function runAgain(state: State, job: Job): void {
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
   job.expiryOver = false;
   job.expireMs = job.expireAfterMs === undefined ? undefined : state.nowMs + job.expireAfterMs;
-  job.holdReason = "";
   state.makePending(job);
+  restoreHolds(state, job);
 }
 
 /** Changes the priority of a pending or scheduled job. A pending job goes behind the other jobs of its new priority. */
@@ -194,14 +172,13 @@ function move(state: State, command: CommandOf<"move">): Outcome {
   }
   job.queue = state.queue(command.queue).name;
   job.reservedMade &&= ++state.made;
-  if (!ended(job) && job.uses.length === 0) joinLimits(state, job);
+  if (leavesQueue && job.uses.length === 0) joinLimits(state, job);
   if (leavesQueue) {
     joinGroup(state, job);
     joinSequence(state, job);
   }
   if (job.state === "pending") state.makePending(job);
-  // A job that a budget holds moves to the end of the held jobs.
-  if (job.budgetHold) state.budgetHeld.push(...state.budgetHeld.splice(state.budgetHeld.indexOf(job), 1));
+  if (state.budgetHeld.includes(job) || job.limitsDescendants) releaseSoon(state);
   return { kind: "done", status: "moved" };
 }
 

@@ -78,6 +78,8 @@ export interface JobRecord {
   errors: JobError[];
   agent?: Agent & { iteration: number; totalCostUsd: number };
   holdReason: string;
+  /** The kind and ID of each hold. */
+  holds: string[];
   note: string;
   revisions: number;
   releases: number;

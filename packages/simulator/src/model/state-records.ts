@@ -3,6 +3,7 @@
 import { iterationRecords } from "./agent.js";
 import type { JobRecord, QueueRecord } from "./command.js";
 import { groupOf } from "./groups.js";
+import { needsDecision } from "./holds.js";
 import type { Job, Queue, State } from "./state.js";
 import { chainConfig, ended, shownChainId, waitsFor } from "./workflows.js";
 
@@ -36,7 +37,8 @@ export function jobRecord(state: State, job: Job): JobRecord {
     cancelledMs: job.cancelledMs,
     errors: job.errors.map(({ attempt, error, backtrace, atMs }) => ({ attempt, error, backtrace, atMs })),
     agent: job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 },
-    holdReason: job.holdReason,
+    holdReason: job.state === "held" ? job.holds[0].reason : "",
+    holds: job.holds.filter((one) => !ended(job) || needsDecision(one)).map(({ kind, id }) => `${kind} ${id}`),
     note: job.note,
     revisions: job.revisions,
     releases: job.releases,

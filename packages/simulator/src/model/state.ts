@@ -1,6 +1,6 @@
 // The state of the reference model, and the changes of a job that several commands share.
 
-import type { Bucket, Budget } from "./budgets.js";
+import { type Bucket, type Budget, releaseSoon } from "./budgets.js";
 import type { BulkTask } from "./bulk.js";
 import type {
   Agent,
@@ -16,11 +16,13 @@ import type {
   Verb,
 } from "./command.js";
 import type { Group } from "./groups.js";
+import type { Hold } from "./holds.js";
+import type { Lineage } from "./inheritance.js";
 import { type Limit, stopSaving, type Use } from "./limits.js";
 import { addOutput } from "./output.js";
 import { freed, type Schedule } from "./schedules.js";
 import { leaveSequence } from "./sequences.js";
-import { closeSteps, forfeitReservations, reportToParent, type Signal, type Step, updateSuspension } from "./steps.js";
+import { closeSteps, forfeitReservations, reportToParent, type Signal, type Step } from "./steps.js";
 import {
   type Batch,
   type Chain,
@@ -100,11 +102,22 @@ export interface Job {
   releaseReason: string;
   /** Whether `dueMs` comes from a delay, so that it is shifted when the clock is set. */
   delayed: boolean;
-  /** Why a budget holds the job: the budget is spent, the job has cost too much, or it wants to reserve this amount. */
-  budgetHold?: "spent" | "perJob" | number;
+  /** The job's holds in the order of the API. A finished job keeps those that it had. */
+  holds: Hold[];
+  /** The IDs of all holds and questions that the job has had, oldest first. */
+  holdIds: string[];
+  /** The approved hold of a reservation that has not been made yet. */
+  approved?: Hold;
+  /** Whether the job has asked for a reservation, and has reported no unreserved cost since. */
+  reservesFirst?: boolean;
+  lineage?: Lineage;
+  descendantCostNanos: number;
+  /** How many holds of its descendants needed a decision, and were not approved. */
+  undecidedHolds: number;
+  /** Whether a per-job limit or a reservation has held one of its descendants. */
+  limitsDescendants?: boolean;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;
-  holdReason: string;
   batchId: string;
   /**
    * The job's own definition of its chain, which determines the next step. Without it, the job is not part of a chain.
@@ -143,8 +156,6 @@ export interface Job {
   takesMerges?: boolean;
   /** The latest time to which merged requests can postpone the job. */
   dueByMs?: number;
-  /** Whether the job is held because it failed and its sequence has `hold_on_failure`. */
-  holdsUpSequence?: boolean;
   /** The job's steps, in the order of their creation. */
   steps: Step[];
   stepsVersion: number;
@@ -154,8 +165,6 @@ export interface Job {
   signals: Signal[];
   /** The steps that a suspended job waits for, and how many of them must finish. */
   suspension?: { steps: Step[]; count: number };
-  /** Whether only an open question holds the job. */
-  isAsking?: boolean;
   /** When the job's reservations last changed, as a number of `State.made`. */
   reservedMade?: number;
   output: string[];
@@ -321,7 +330,6 @@ export class State {
   /** Makes a job pending, behind the other jobs of its priority or in front of them. */
   makePending(job: Job, place: "last" | "first" = "last"): void {
     this.leaveLine(job);
-    this.noLongerHeld(job);
     job.state = "pending";
     job.dueMs = undefined;
     this.endLease(job);
@@ -329,17 +337,6 @@ export class State {
     job.pendingSinceMs = this.nowMs;
     const { lines, arrivals } = this.queue(job.queue);
     for (const line of [lines[job.priority], arrivals]) line[place === "last" ? "push" : "unshift"](job);
-  }
-
-  /** Releases a held job: it returns to its previous state and waits for its time if that is still ahead. */
-  releaseHeld(job: Job): void {
-    if (job.suspension) {
-      job.state = "scheduled";
-      return updateSuspension(this, job);
-    }
-    if ((job.dueMs ?? 0) <= this.nowMs) return this.makePending(job);
-    this.noLongerHeld(job);
-    job.state = job.failedMs === undefined ? "scheduled" : "retrying";
   }
 
   /** Removes the job from its line, if it is in one. Call it before the state or queue of a job changes. */
@@ -352,9 +349,8 @@ export class State {
     stopSaving(this);
   }
 
-  /** Call this when a job is no longer held, or when it is deleted. */
-  noLongerHeld(job: Job): void {
-    job.budgetHold = job.holdsUpSequence = job.isAsking = undefined;
+  /** Call this when a budget no longer holds a job, or when the job finishes or is deleted. */
+  stopReviewing(job: Job): void {
     const at = this.budgetHeld.indexOf(job);
     if (at >= 0) this.budgetHeld.splice(at, 1);
   }
@@ -383,7 +379,7 @@ export class State {
   remove(job: Job, withQueue = false): void {
     if (withQueue && !ended(job)) this.swept.push(job);
     this.leaveLine(job);
-    this.noLongerHeld(job);
+    this.stopReviewing(job);
     this.jobs.delete(job.id);
     this.release(job);
     if (!withQueue && !ended(job)) this.ended(job, "deleted");
@@ -391,7 +387,9 @@ export class State {
 
   /** Call this when a job has finished or was deleted. */
   ended(job: Job, outcome: JobOutcome, { error = "", result = "", sentResult = "", exit = false } = {}): void {
-    job.overruled = false;
+    if (job.limitsDescendants) releaseSoon(this);
+    job.overruled = job.reservesFirst = job.limitsDescendants = false;
+    job.approved = undefined;
     forfeitReservations(this, job);
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && job.lock)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
@@ -412,7 +410,7 @@ export class State {
 
   die(job: Job, error: string): void {
     this.leaveLine(job);
-    this.noLongerHeld(job);
+    this.stopReviewing(job);
     this.endLease(job);
     job.dueMs = undefined;
     job.state = "dead";

@@ -1,9 +1,10 @@
-// The commands of durable steps in the model: writing steps, suspending a job, sending signals and answering questions.
+// The commands of durable steps in the model: writing steps, suspending a job and sending signals.
 
-import { addJob } from "./add.js";
 import { refusalOfAll } from "./admit.js";
-import { chargeStep, enforcePerJobBudget, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
+import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
+import { newHoldId } from "./holds.js";
+import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { addOutput } from "./output.js";
 import { type Handlers, type Job, lockName, type State } from "./state.js";
 import {
@@ -12,7 +13,6 @@ import {
   finishStep,
   isLate,
   isOpen,
-  isOpenQuestion,
   receiveSignal,
   type Step,
   updateSuspension,
@@ -36,6 +36,8 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   // Only the worker can finish an open `run` step, so nothing may wait for it.
   const awaitable = new Set(job.steps.filter((step) => step.kind !== "run" || !isOpen(step)).map(({ name }) => name));
   for (const write of steps) {
+    const recorded = write.wait && findStep(job, write.name);
+    if (recorded && recorded.question !== (write.wait!.question ?? "")) return "STEP_CHANGED";
     if ((kinds.get(write.name) ?? kindOf(write)) !== kindOf(write)) return "STEP_CHANGED";
     if (!kinds.has(write.name) && write.wait?.steps?.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
     kinds.set(write.name, kindOf(write));
@@ -43,13 +45,17 @@ function updateError(state: State, job: Job, { fence, steps, suspend }: StepUpda
   }
   if (suspend?.steps.some((name) => !awaitable.has(name))) return "INVALID_VALUE";
   const children = steps.flatMap(({ name, call }) => (call && !findStep(job, name) ? call.job : []));
-  return refusalOfAll(state, children)?.reason;
+  if (children.some((child) => hasBadTags(job, child))) return "INVALID_VALUE";
+  return refusalOfAll(
+    state,
+    children.map((child) => withInheritance(job, child)),
+  )?.reason;
 }
 
 /** What the writes of one update have asked of the job's budgets. */
 interface Spending {
-  /** The first amount for which a budget wants to hold the job. */
-  heldNanos?: number;
+  /** The first reservation for which a budget wants to hold the job. */
+  held?: { step: string; nanos: number; limits: string[] };
   mustWait?: boolean;
   /** Whether a step without a reservation has reported usage. */
   isUnreserved?: boolean;
@@ -76,11 +82,12 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
 }
 
 /** A job is not held for a reservation while its other reservations are open, because it would forfeit them. */
-function enforceBudgets(state: State, job: Job, { heldNanos, isUnreserved }: Spending): void {
+function enforceBudgets(state: State, job: Job, { held, isUnreserved }: Spending): void {
   if (isUnreserved) enforcePerJobBudget(state, job);
-  if (heldNanos === undefined || job.state !== "active" || job.steps.some((step) => step.reservedNanos > 0)) return;
+  if (held === undefined || job.state !== "active" || job.steps.some((step) => step.reservedNanos > 0)) return;
   job.attempt--;
-  holdForBudget(state, job, "reservation", heldNanos);
+  job.approved = undefined;
+  holdForBudget(state, job, { kind: "reservation", reason: "reservation", ...held });
 }
 
 function suspend(state: State, job: Job, { steps, count }: NonNullable<StepUpdate["suspend"]>): void {
@@ -105,6 +112,7 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
     signals: write.wait?.signals ?? [],
     steps: write.wait?.steps ?? [],
     question: write.wait?.question ?? "",
+    holdId: write.wait?.question ? newHoldId(state, job) : "",
     trigger: "",
     triggerName: "",
     approved: false,
@@ -138,8 +146,13 @@ function writeRun(state: State, job: Job, write: StepWrite, spending: Spending):
 
 function reserveFor(state: State, job: Job, write: StepWrite, spending: Spending): void {
   const amount = nanos(write.reserveUsd!);
-  const verdict = reserve(state, job, amount);
-  if (verdict === "hold") spending.heldNanos ??= amount;
+  const verdict = reserve(state, job, write.name, amount);
+  if (verdict === "hold")
+    spending.held ??= {
+      step: write.name,
+      nanos: amount,
+      limits: exceededBy(state, job, amount).map(({ name }) => name),
+    };
   if (verdict === "hold" || verdict === "wait") {
     spending.mustWait = true;
     return;
@@ -167,7 +180,7 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 }
 
 function startCall(state: State, job: Job, write: StepWrite): void {
-  const childJobId = addJob(state, { ...write.call!.job, parentId: job.id }).jobId;
+  const childJobId = addChild(state, job, write.call!.job).jobId;
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }
 
@@ -181,19 +194,4 @@ function signal(state: State, { jobId, queue = "", uniqueKey = "", name, value }
   if (step) receiveSignal(state, job, step, sent);
   else job.signals.push(sent);
   return { kind: "done", status: "", fields: { jobId: job.id, step: step?.name ?? "" } };
-}
-
-/** Answers a question. Returns undefined if the command is about a hold by an operator or a budget instead. */
-export function answer(state: State, job: Job, command: CommandOf<"approve" | "reject">): Outcome | undefined {
-  const { verb, step: name, note = "" } = command;
-  const questions = job.steps.filter(isOpenQuestion);
-  if (!name && (questions.length === 0 || (job.state === "held" && !job.isAsking))) return undefined;
-  // The question that holds the job goes first, because that is the one that people see.
-  const shown = questions.find((one) => job.suspension?.steps.includes(one));
-  const step = name
-    ? questions.find((one) => one.name === name)
-    : (shown ?? questions.find((one) => !isLate(state, one)));
-  if (!step || isLate(state, step)) return wrongState;
-  finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
-  return { kind: "done", status: job.state };
 }

@@ -2,7 +2,8 @@
 // the commands. Nothing is indexed, so every rule looks through all of a job's steps.
 
 import { charge, reservedBy } from "./budgets.js";
-import type { StepRecord, StepsRecord } from "./command.js";
+import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
+import { isQuestion, questionHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { ended, type JobOutcome } from "./workflows.js";
@@ -63,19 +64,18 @@ export function updateSuspension(state: State, job: Job): void {
   const { steps, count } = job.suspension;
   const isOver = steps.filter((step) => !isOpen(step)).length >= count;
   if (isOver) job.suspension = undefined;
-  if (job.state === "held" && !job.isAsking) return;
   const question = isOver ? undefined : job.steps.find((step) => steps.includes(step) && isOpenQuestion(step));
-  job.isAsking = question !== undefined;
-  job.holdReason = question?.question ?? "";
-  if (isOver) state.makePending(job, "first");
-  else job.state = question ? "held" : "scheduled";
+  job.holds = [...job.holds.filter((one) => !isQuestion(one)), ...(question ? [questionHold(question)] : [])];
+  if (job.holds.length > 0) job.state = "held";
+  else if (isOver) state.makePending(job, "first");
+  else job.state = "scheduled";
 }
 
 /** Charges the whole reservations of a job whose lease has ended. */
 export function forfeitReservations(state: State, job: Job): void {
   const reserved = reservedBy([job]);
   if (reserved === 0) return;
-  charge(state, job, { costUsd: reserved / 1e9 }, false);
+  charge(state, job, { costUsd: reserved / 1e9 }, false, true);
   job.agentCostNanos += reserved;
   for (const step of inOrderOfChange(job.steps).filter(({ reservedNanos }) => reservedNanos > 0))
     changeStep(state, job, step, {
@@ -86,9 +86,9 @@ export function forfeitReservations(state: State, job: Job): void {
 }
 
 /** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
-export function closeSteps(state: State, job: Job): void {
+export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
-  for (const step of inOrderOfChange(job.steps).filter(isOpen)) {
+  for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
     if (step.kind !== "call" || step.detached) continue;
     state.endings.push(() => {
@@ -124,7 +124,30 @@ export function rewindSteps(job: Job, { fromStep = "", fromStart = false }): voi
     if (fromStart || job.state === "completed") return true;
     return step.state === "failed" && !job.steps.some((other) => follows(other, step));
   };
+  removeSteps(job, inOrderOfChange(job.steps).filter(isRemoved));
+}
+
+/** Removes the steps that a reviewer has chosen, all questions if the job gets new input, and what waits for either. */
+export function reviseSteps(
+  state: State,
+  job: Job,
+  { payload, checkpoint, fromStep = "", fromStart }: CommandOf<"revise">,
+): void {
+  const from = findStep(job, fromStep);
+  const isRemoved = (step: Step): boolean => {
+    const needed = isOpen(step) ? step.steps : step.trigger === "step" ? [step.triggerName] : [];
+    if (fromStart || needed.some((name) => isRemoved(findStep(job, name)!))) return true;
+    if (step.question && (payload || checkpoint)) return true;
+    return step === from || step.afterVersion >= (from?.finishedVersion || Infinity);
+  };
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
+  if (removed.length === 0) return;
+  closeSteps(state, job, removed);
+  job.holds = job.holds.filter((one) => !isQuestion(one));
+  removeSteps(job, removed);
+}
+
+function removeSteps(job: Job, removed: Step[]): void {
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
   const waits = removed.filter(({ trigger }) => trigger === "signal");

@@ -7,6 +7,7 @@ import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.j
 import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
+import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
@@ -155,10 +156,13 @@ function step(state: State, command: CommandOf<"step">): Outcome {
     };
   if (!job || status !== "acked") return { kind: "refused", code: "failed_precondition", reason: "STALE_FENCE" };
   if (command.keep && command.result) return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
-  const refusal = refusalOfAll(state, command.jobs) ?? strayReport(job, command.limits);
+  if (command.jobs.some((one) => hasBadTags(job, one)))
+    return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
+  const children = command.jobs.map((one) => withInheritance(job, one));
+  const refusal = refusalOfAll(state, children) ?? strayReport(job, command.limits);
   if (refusal) return refusal;
   applyReports(state, job, command.limits);
-  const added = command.jobs.map((one) => addJob(state, { ...one, parentId: one.parentId || job.id }));
+  const added = command.jobs.map((one) => addChild(state, job, one));
   const response = {
     kind: "stepped" as const,
     jobIds: added.map((one) => one.jobId),

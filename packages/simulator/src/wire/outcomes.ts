@@ -22,7 +22,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   const response = decodePlain(method.output, bytes);
   const convert = converters[verb] as ((response: unknown) => Outcome) | undefined;
   if (convert) return convert(response);
-  const { status = "", ...fields } = response;
+  const { status = "", decision: _forAuditLog, ...fields } = response;
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 

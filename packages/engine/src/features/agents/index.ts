@@ -13,6 +13,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { IterationRecordSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentService, ApprovalPolicySchema, ReplayJobRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import {
   AgentConfigReader,
   EnqueueRequestReader,
@@ -48,9 +49,9 @@ import {
 import { command, defineFeature, jobFlag, query, rawCommand, respond } from "../../core/feature.js";
 import type { Acknowledged, Acknowledgement, JobRef } from "../../core/hooks.js";
 import { noteBytesMax } from "../../core/limits.js";
-import { assign, enter, leave } from "../../core/lists.js";
+import { assign, makePending } from "../../core/lists.js";
 import { hasRoomForData, textRefusal } from "../../core/memory.js";
-import { nanosOf, usdOf } from "../../core/money.js";
+import { usdOf } from "../../core/money.js";
 import {
   addOwnedRecord,
   archivedOwnedRecords,
@@ -59,20 +60,22 @@ import {
   removeOwnedRecord,
 } from "../../core/owned-records.js";
 import { copyBytes, LazyValues, readValue, ValueUnreadable } from "../../core/read-values.js";
-import { ReasonCode } from "../../core/reasons.js";
+import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import { findSeq40, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { cutText, decode, encode, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { JobState, Suspicion } from "../../core/tables/job-table.js";
+import { Suspicion } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
 import { AckOutcome, complete } from "../../lifecycle/ack.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
+import { addHold, announceHold } from "../../lifecycle/holds.js";
+import { agentCostOf, ancestorsOf, descendantsOf, maxCostOf } from "../../lifecycle/inheritance.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
 import { archivedQueue } from "../../lifecycle/read-jobs.js";
@@ -112,6 +115,12 @@ export const agents = defineFeature({
   tables: [iterations, policyTable],
   jobOptions: [EnqueueRequestSchema.field.agent],
   jobFlags: [isAgent],
+  holds: [
+    { kind: HoldKind.HANDLER, needsDecision: true },
+    { kind: HoldKind.POLICY, needsDecision: true, explain: explainPolicy },
+    { kind: HoldKind.MAX_ITERATIONS, needsDecision: true, explain: explainLimit },
+    { kind: HoldKind.MAX_COST, needsDecision: true, explain: explainLimit },
+  ],
   commands: [
     rawCommand(Verb.REPLAY, replay),
     command(AgentService.method.setApprovalPolicy, addPolicy),
@@ -162,25 +171,20 @@ export const agents = defineFeature({
     admitAck: ackRefusal,
     handleAck: (s, row, ack, change) =>
       s.jobs.hasFlag(row, isAgent) || keepsRunning(ack) ? endIteration(s, row, ack, change) : undefined,
-    explainHold(_subject, reason) {
-      const name = /^approval policy matched: (.*)$/s.exec(reason)?.[1];
-      const until = "is held until someone approves or rejects it";
-      if (name !== undefined)
-        return {
-          code: ReasonCode.heldByPolicy,
-          message: `The job matched the approval policy "${name}" and ${until}.`,
-          name,
-        };
-      if (!/^(max_iterations|max_cost_usd|iteration_timeout) exceeded/.test(reason)) return undefined;
-      return {
-        code: ReasonCode.guardrail,
-        message: `The job reached one of its agent limits and ${until}: ${reason}.`,
-      };
-    },
     listSharedSettings: listSharedPolicies,
     addSharedSetting: addSharedPolicy,
   },
 });
+
+function explainPolicy(_subject: ExplainSubject, { policy }: Hold): Reason {
+  const message = `The job matched the approval policy "${policy}" and is held until someone approves or rejects it.`;
+  return { code: ReasonCode.heldByPolicy, message, name: policy };
+}
+
+function explainLimit(_subject: ExplainSubject, { reason }: Hold): Reason {
+  const message = `The job reached one of its agent limits and is held until someone approves or rejects it: ${reason}.`;
+  return { code: ReasonCode.guardrail, message };
+}
 
 function markAgent(s: State, row: number, r: EnqueueRequestReader): void {
   if (r.hasAgent || readDocument(s, row).iteration > 0) s.jobs.setFlag(row, isAgent);
@@ -228,12 +232,13 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
   const iteration = (facts.iteration = Math.max(1, facts.iteration));
   facts.agentCostNanos += readUsage(usage)?.costNanos ?? 0;
   facts.revisionNote = noBytes;
-  facts.attemptDeadlineMs = 0;
+  facts.attemptDeadlineMs = facts.approvedNanos = 0;
   facts.attemptsBefore = jobs.attempt(row);
   jobs.touch(row);
   jobs.setFlag(row, isAgent);
   const continues = keepsRunning(ack);
-  const reason = continues ? decideHold(s, row, ack, facts) : undefined;
+  const newHold = continues ? decideHold(s, row, ack, facts) : undefined;
+  const reason = newHold && encodeUtf8(newHold.reason);
   // The iteration's record and the job's document share their values.
   if (change.checkpointEnd !== 0)
     change.storedCheckpoint = storeValue(s, row, buf, change.checkpointStart, change.checkpointEnd);
@@ -251,49 +256,53 @@ function endIteration(s: State, row: number, ack: Acknowledgement, change: Docum
     complete(s, row, change);
     return { outcome: AckOutcome.acked, ...response };
   }
-  const isHeld = reason !== undefined;
   change.resultObject = false;
   change.artifacts = undefined;
-  change.hold = reason;
-  facts.heldAtMs = isHeld ? s.logTimeMs : 0;
   const worker = s.workers.byNumber[jobs.worker(row)];
-  const queue = leave(s, row);
   changeDocument(s, row, change);
-  jobs.setDueMs(row, 0);
   assign(s, row, 0);
   jobs.setSuspicion(row, Suspicion.none);
-  enter(s, row, queue, isHeld ? JobState.held : JobState.pending);
+  const hold = newHold && addHold(s, row, newHold);
+  if (hold === undefined) makePending(s, row);
   if (agentStatus(ack) === "continue" && s.hooks.iterationEnded.first(jobs.flags(row), s, row)) {
     // A policy's hold repeats the iteration's number. New steps need a new one, because it is part of their keys.
     response.iteration = Math.min(iteration + 1, iterationMax);
     updateFacts(s, row, { iteration: response.iteration });
   }
-  s.emitJobEvent(isHeld ? EventType.held : EventType.continued, row);
+  if (hold === undefined) {
+    s.emitJobEvent(EventType.continued, row);
+    s.setEventData({ iteration: facts.iteration });
+  } else announceHold(s, row, hold, { iteration });
   s.events.setAttempt(jobs.attempt(row), worker);
-  s.events.setReason(response.holdReason);
-  s.setEventData({ iteration: isHeld ? iteration : facts.iteration });
-  return { outcome: isHeld ? AckOutcome.held : AckOutcome.continued, ...response };
+  return { outcome: hold === undefined ? AckOutcome.continued : AckOutcome.held, ...response };
 }
 
 /**
  * Returns why the job is held, or undefined if its next iteration can start. The worker's own reason replaces the
  * server's. Unless the worker or a policy holds the job, this also counts the next iteration.
  */
-function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts): Uint8Array | undefined {
-  const own = ack.buf.slice(
-    ack.holdReasonStart,
-    cutText(ack.buf, ack.holdReasonStart, ack.holdReasonEnd, noteBytesMax),
-  );
-  const hold = (reason: string): Uint8Array => (trimAscii(textOf(own)) === "" ? encodeUtf8(reason) : own);
-  if (agentStatus(ack) === "hold") return hold("");
-  const policy = matchingPolicy(s, row, facts.iteration, facts.agentCostNanos);
-  if (policy !== undefined) return hold(`approval policy matched: ${policy}`);
+function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts) {
+  const { buf, holdReasonStart, holdReasonEnd } = ack;
+  const own = textOf(buf, holdReasonStart, cutText(buf, holdReasonStart, holdReasonEnd, noteBytesMax));
+  const hold = (kind: HoldKind, reason: string, policy = "") => ({
+    kind,
+    reason: trimAscii(own) ? own : reason,
+    policy,
+  });
+  if (agentStatus(ack) === "hold") return hold(HoldKind.HANDLER, "");
+  const ownCost = facts.agentCostNanos + descendantsOf(s, row).costNanos;
+  const policy = matchingPolicy(s, row, facts.iteration, ownCost);
+  if (policy !== undefined) return hold(HoldKind.POLICY, `approval policy matched: ${policy}`, policy);
   facts.iteration = Math.min(facts.iteration + 1, iterationMax);
-  const { maxIterations, maxCostUsd } = readConfig(s, row);
-  if (maxIterations > 0 && facts.iteration > maxIterations) return hold(`max_iterations exceeded (${maxIterations})`);
-  const maxNanos = nanosOf(maxCostUsd);
-  if (maxNanos === 0 || facts.agentCostNanos <= maxNanos) return undefined;
-  return hold(`max_cost_usd exceeded (${usdOf(facts.agentCostNanos).toFixed(4)} > ${usdOf(maxNanos).toFixed(4)})`);
+  const { maxIterations } = readConfig(s, row);
+  if (maxIterations > 0 && facts.iteration > maxIterations)
+    return hold(HoldKind.MAX_ITERATIONS, `max_iterations exceeded (${maxIterations})`);
+  for (const one of [row, ...ancestorsOf(s, row)]) {
+    const [cost, max] = [one === row ? ownCost : agentCostOf(s, one), maxCostOf(s, one)];
+    if (max > 0 && cost > max)
+      return hold(HoldKind.MAX_COST, `max_cost_usd exceeded (${usdOf(cost).toFixed(4)} > ${usdOf(max).toFixed(4)})`);
+  }
+  return undefined;
 }
 
 /** While memory or disk space is short, the record has no checkpoint and no result, and replaces all earlier ones. */

@@ -2,6 +2,7 @@
 // a namespace or to the whole server. If both have a budget for the same target, both apply.
 
 import { namespaceIn, type Refusal } from "@corvo/protocol";
+import { readDocument } from "../../core/document.js";
 import { perCommand, perEngine } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
 import { quotaExceeded } from "../../core/quotas.js";
@@ -11,6 +12,7 @@ import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
 import { defaultNamespace } from "../../core/tenant.js";
+import { agentCostOf, ancestorsOf, descendantsOf, lineageOf, maxCostOf } from "../../lifecycle/inheritance.js";
 import { averageCost, dayMs } from "./usage.js";
 
 export const budgetScopes = ["queue", "tag", "global"];
@@ -142,15 +144,68 @@ export function tagBudgets(s: State, row: number): readonly BudgetRow[] {
   return found;
 }
 
-export function jobBudgets(s: State, row: number): BudgetRow[] {
-  return budgetTable.count(s) === 0 ? [] : [...queueBudgets(s, s.queueOfJob(row).name), ...tagBudgets(s, row)];
+/** Returns the budgets that cover a job because of its tags or its ancestors, and not because of its own queue. */
+function personalBudgets(s: State, row: number): readonly BudgetRow[] {
+  const { queues, tags } = lineageOf(s, row);
+  if (queues.length === 0) return tagBudgets(s, row);
+  s.work.tagWork += (queues.length + tags.length) * tagWorkOfStep;
+  const inherited = ownersOf(s.queueOfJob(row).name).flatMap((namespace) => [
+    ...queues.flatMap((target) => findBudget(s, { scope: "queue", target, namespace }) ?? []),
+    ...tags.flatMap((target) => findBudget(s, { scope: "tag", target, namespace }) ?? []),
+  ]);
+  return [...tagBudgets(s, row), ...inherited];
 }
 
-/** Returns the job's budget with the lowest per-job limit if this cost exceeds it. Among equal limits, the strictest wins. */
-export function exceededPerJobBudget(s: State, row: number, costNanos: number): BudgetRow | undefined {
-  return jobBudgets(s, row)
-    .filter(({ perJobLimit }) => perJobLimit >= 0 && costNanos > perJobLimit)
-    .sort((a, b) => a.perJobLimit - b.perJobLimit || b.onExceed - a.onExceed)[0];
+/** Returns every budget that a job's cost counts against. */
+export function jobBudgets(s: State, row: number): BudgetRow[] {
+  if (budgetTable.count(s) === 0) return [];
+  return [...new Set([...queueBudgets(s, s.queueOfJob(row).name), ...personalBudgets(s, row)])];
+}
+
+/**
+ * Returns the budgets whose per-job limit a job or one of its ancestors would exceed after `addedNanos` more, each with
+ * the highest such cost. A job's cost includes its descendants.
+ */
+export function exceededPerJobBudgets(s: State, row: number, addedNanos: number): Map<BudgetRow, number> {
+  const exceeded = new Map<BudgetRow, number>();
+  for (const one of budgetTable.count(s) === 0 ? [] : [row, ...ancestorsOf(s, row)]) {
+    const cost = readDocument(s, one).costNanos + descendantsOf(s, one).costNanos + addedNanos;
+    for (const budget of jobBudgets(s, one))
+      if (budget.perJobLimit >= 0 && cost > (exceeded.get(budget) ?? budget.perJobLimit)) exceeded.set(budget, cost);
+  }
+  return exceeded;
+}
+
+/** Returns the strictest `OnExceed` among the budgets of `exceededPerJobBudgets`, or 0. */
+export function perJobVerdict(s: State, row: number, addedNanos = 0): number {
+  return Math.max(0, ...Array.from(exceededPerJobBudgets(s, row, addedNanos).keys(), ({ onExceed }) => onExceed));
+}
+
+/** Reports whether a child has not started yet, and one of its ancestors has already cost more than it may. */
+export function isAncestorOverLimit(s: State, row: number): boolean {
+  if (s.jobs.fence(row) !== 0 || s.jobs.document(row) === 0) return false;
+  // A job whose children have cost nothing so far can always start another one, for example to clean up.
+  const paying = ancestorsOf(s, row).filter((one) => descendantsOf(s, one).costNanos > 0);
+  if (paying.length === 0) return false;
+  return (
+    paying.some((one) => agentCostOf(s, one) > (maxCostOf(s, one) || Infinity)) ||
+    perJobVerdict(s, row) >= OnExceed.hold
+  );
+}
+
+/**
+ * Returns why a spent budget keeps a job from starting, given the `queueVerdict` of its queue. A fetch cannot be rejected
+ * because of one job's tags or ancestors, so such a job is held even if the budget says `reject`.
+ */
+export function spentBudgetReason(s: State, row: number, verdict: number, nowMs = s.logTimeMs): string | undefined {
+  if (verdict >= OnExceed.hold) return `budget exceeded for queue "${s.queueOfJob(row).ownName}"`;
+  const budget = personalBudgets(s, row).find((one) => one.onExceed >= OnExceed.hold && isSpent(one, nowMs));
+  return budget && `budget exceeded for ${describeTarget(budgetKey(budget))}`;
+}
+
+export function describeTarget({ scope, target }: Pick<BudgetKey, "scope" | "target">): string {
+  if (scope === "global") return "all queues";
+  return `${scope} "${scope === "queue" ? target.replace(/^[a-z0-9-]+::/, "") : target}"`;
 }
 
 /**

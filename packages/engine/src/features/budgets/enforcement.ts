@@ -1,103 +1,94 @@
-// Charges reported usage to budgets, and holds or rejects work when a budget is exceeded. Held jobs are reviewed, a
-// thousand per tick, whenever a budget changes or a new day begins.
+// Charges reported usage to budgets and ancestors, and holds or rejects work when a budget is exceeded.
 
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type Refusal, refuse } from "@corvo/protocol";
-import { isWorkSpent } from "../../core/command.js";
-import { changeDocument, DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
-import { jobFlag } from "../../core/feature.js";
+import { type DocumentEdit, readDocument, readFacts, updateFacts } from "../../core/document.js";
 import type { Acknowledgement, LeaseCheck } from "../../core/hooks.js";
-import { assign, enter, leave, makePending } from "../../core/lists.js";
 import { usdOf } from "../../core/money.js";
-import { isVisible, liveJobRow } from "../../core/resolve.js";
+import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import type { State } from "../../core/state.js";
-import { defineTable } from "../../core/table.js";
-import { encodeUtf8, numericKey } from "../../core/tables/bytes.js";
-import { noNamespace } from "../../core/tables/entities.js";
+import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
-import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { cancelJob } from "../../lifecycle/finish.js";
-import { clearHold } from "../../lifecycle/job-commands.js";
+import { holdJob, type NewHold } from "../../lifecycle/holds.js";
+import { ancestorsOf, countDescendants, descendantsTable } from "../../lifecycle/inheritance.js";
 import {
   type BudgetKey,
   type BudgetRow,
   budgetKey,
   budgetTable,
   dayOf,
-  exceededPerJobBudget,
+  describeTarget,
+  exceededPerJobBudgets,
+  isAncestorOverLimit,
   isSpent,
   jobBudgets,
+  nextMidnightMs,
   OnExceed,
   onExceedNames,
+  perJobVerdict,
   queueVerdict,
+  spentBudgetReason,
   spentOnDay,
-  tagBudgets,
 } from "./budgets.js";
-import { describeLimit, reservedByJob, setReservation, spendingLimits } from "./reservations.js";
+import { overridesBudget, reservesFirst, scheduleReview } from "./holds.js";
+import {
+  describeLimit,
+  limitKey,
+  reservedByJob,
+  type SpendingLimit,
+  setReservation,
+  spendingLimits,
+} from "./reservations.js";
 import { addToLedger, readUsage, type Usage } from "./usage.js";
 
-export const heldByBudget = jobFlag(7);
-/** A person has approved the job although a budget held it, so its next lease and one reservation in it ignore budgets. */
-export const overridesBudget = jobFlag(8);
-/** The values of `JobFacts.budgetHold`. */
-export const BudgetHold = { spent: 1, perJob: 2, reservation: 3 } as const;
-
-/** One row for each job that a budget holds. After a split, the rows of other shards have been removed with their jobs. */
-export const holdTable = defineTable({ kind: 30, owner: "server", numbers: ["seq"], shard: () => undefined });
-/** A single row, whose timer continues the review at the hold with the serial `nextHold`. */
-export const reviewTable = defineTable({
-  kind: 31,
-  owner: "server",
-  administrative: true,
-  numbers: ["nextHold"],
-});
-
-export function fetchOverBudget(s: State, names: readonly string[], nowMs: number): Refusal | undefined {
-  const queue = names.find((name) => queueVerdict(s, name, nowMs) === OnExceed.reject);
-  return queue === undefined
-    ? undefined
-    : refuse("BUDGET_EXCEEDED", `budget exceeded for queue "${queue.replace(/^[a-z0-9-]+::/, "")}"`);
+/** Reports whether a budget with `reject` keeps workers from fetching the jobs of the queue with this full name. */
+export function rejectsQueue(s: State, name: string, nowMs: number): boolean {
+  return budgetTable.count(s) > 0 && queueVerdict(s, name, nowMs) === OnExceed.reject;
 }
 
-/** A fetch cannot be rejected because of one job's tag, so such a job is held even if its budget says `reject`. */
-function holdReason(s: State, row: number, verdict: number): string | undefined {
-  if (verdict >= OnExceed.hold) return `budget exceeded for queue "${s.queueOfJob(row).ownName}"`;
-  const budget = tagBudgets(s, row).find((one) => one.onExceed >= OnExceed.hold && isSpent(one, s.logTimeMs));
-  return budget && `budget exceeded for tag "${budgetKey(budget).target}"`;
+/** Returns an error if budgets reject all queues of a fetch. Otherwise the fetch only skips the rejected ones. */
+export function fetchOverBudget(s: State, names: readonly string[], nowMs: number): Refusal | undefined {
+  if (names.length === 0 || !names.every((name) => rejectsQueue(s, name, nowMs))) return undefined;
+  return refuse("BUDGET_EXCEEDED", `budget exceeded for ${describeTarget({ scope: "queue", target: names[0] })}`);
+}
+
+/** Returns the hold that a fetch gives a job instead of leasing it, if there is one. */
+function holdAtLease(s: State, row: number, verdict: number, nowMs: number): NewHold | undefined {
+  if (s.jobs.hasFlag(row, overridesBudget | reservesFirst)) return undefined;
+  const reason = budgetTable.count(s) === 0 ? undefined : spentBudgetReason(s, row, verdict, nowMs);
+  if (reason !== undefined) return { kind: HoldKind.BUDGET, reason };
+  if (!isAncestorOverLimit(s, row)) return undefined;
+  return { kind: HoldKind.JOB_BUDGET, reason: "an ancestor has exceeded its max_cost_usd or a per-job budget" };
 }
 
 export function budgetLeaseCheck(s: State, queue: Queue): LeaseCheck | undefined {
-  if (budgetTable.count(s) === 0) return undefined;
-  const verdict = queueVerdict(s, queue.name);
+  if (budgetTable.count(s) + descendantsTable.count(s) === 0) return undefined;
+  const verdict = budgetTable.count(s) === 0 ? 0 : queueVerdict(s, queue.name);
   return (row) => {
-    const reason = s.jobs.hasFlag(row, overridesBudget) ? undefined : holdReason(s, row, verdict);
-    return reason === undefined ? undefined : () => holdJob(s, row, reason, BudgetHold.spent);
+    const hold = holdAtLease(s, row, verdict, s.logTimeMs);
+    return hold && (() => holdJob(s, row, hold));
   };
 }
 
-function holdJob(s: State, row: number, reason: string, budgetHold: number): void {
-  const queue = leave(s, row);
-  const change = new DocumentEdit();
-  change.hold = encodeUtf8(reason);
-  change.facts = { ...readFacts(s, row), budgetHold, heldAtMs: s.logTimeMs, attemptDeadlineMs: 0 };
-  if (s.jobs.state(row) === JobState.active) change.facts.leaseLost = 1;
-  changeDocument(s, row, change);
-  s.jobs.setDueMs(row, 0);
-  assign(s, row, 0);
-  enter(s, row, queue, JobState.held);
-  addHold(s, row);
-  s.emitJobEvent(EventType.held, row);
-  s.events.setReason(change.hold);
+/** Says what a fetch would do with a pending job or its queue, by making the same checks. */
+export function explainBudgets({ s, row, queue, name, nowMs }: ExplainSubject, reasons: Reason[]): void {
+  const obstacleAt = (atMs: number): string | undefined => {
+    if (rejectsQueue(s, queue.name, atMs))
+      return `Workers cannot fetch from queue ${name}, because a budget is exceeded.`;
+    const hold = row === -1 ? undefined : holdAtLease(s, row, queueVerdict(s, queue.name, atMs), atMs);
+    return hold && `The job will be held when its turn comes: ${hold.reason}.`;
+  };
+  const message = obstacleAt(nowMs);
+  if (message === undefined) return;
+  const untilMs = obstacleAt(nextMidnightMs(nowMs)) === undefined ? nextMidnightMs(nowMs) : undefined;
+  reasons.push({ code: ReasonCode.budgetSpent, message, untilMs, remedy: "corvo budget list" });
 }
 
-export function addHold(s: State, row: number): void {
-  s.jobs.setFlag(row, heldByBudget);
-  holdTable.add(s, noNamespace, numericKey(s.jobs.seq(row))).seq = s.jobs.seq(row);
-}
-
-export function dropHold(s: State, row: number): void {
-  s.jobs.clearFlag(row, heldByBudget);
-  holdTable.find(s, noNamespace, numericKey(s.jobs.seq(row)))?.remove();
+function holdRunningJob(s: State, row: number, hold: NewHold): void {
+  updateFacts(s, row, { attemptDeadlineMs: 0, leaseLost: 1 });
+  holdJob(s, row, hold);
 }
 
 /** Wakes the fetches that a budget has rejected, and starts a review of the held jobs. */
@@ -105,34 +96,7 @@ export function budgetChanged(s: State, { scope, target }: BudgetKey): void {
   const queues =
     scope === "global" ? s.queues.bySerial.values() : scope === "queue" ? [s.queues.byName.get(target)] : [];
   for (const queue of queues) if (queue !== undefined && queue.pending > 0) s.wake(queue);
-  scheduleReview(s, 0);
-}
-
-export function scheduleReview(s: State, nextHold: number): void {
-  const review = reviewTable.findOrAdd(s, noNamespace, "");
-  review.nextHold = nextHold;
-  review.dueMs = Math.max(1, s.logTimeMs);
-}
-
-export function reviewHolds(s: State, { nextHold }: { nextHold: number }): void {
-  for (const hold of holdTable.rows(s, holdTable.bySerial(s, nextHold))) {
-    if (isWorkSpent(s)) return scheduleReview(s, hold.serial);
-    const row = liveJobRow(s, hold.seq);
-    const isHeld = row !== -1 && isVisible(s, row) && s.jobs.state(row) === JobState.held;
-    s.work.jobsReviewed++;
-    if (!isHeld || isStillOverBudget(s, row)) continue;
-    clearHold(s, row);
-    s.emitJobEvent(EventType.released, row, makePending(s, row));
-  }
-}
-
-function isStillOverBudget(s: State, row: number): boolean {
-  const { budgetHold, budgetHoldNanos, costNanos } = readDocument(s, row);
-  if (budgetHold === BudgetHold.reservation)
-    return spendingLimits(s, row).some(({ spent, max }) => spent + budgetHoldNanos > max);
-  if (budgetHold === BudgetHold.perJob)
-    return (exceededPerJobBudget(s, row, costNanos)?.onExceed ?? 0) >= OnExceed.hold;
-  return holdReason(s, row, queueVerdict(s, s.queueOfJob(row).name)) !== undefined;
+  scheduleReview(s);
 }
 
 function usageIn(ack: Acknowledgement): Usage | undefined {
@@ -141,8 +105,7 @@ function usageIn(ack: Acknowledgement): Usage | undefined {
 
 export function ackOverBudget(s: State, row: number, ack: Acknowledgement): Refusal | undefined {
   const usage = usageIn(ack);
-  const budget = usage && exceededPerJobBudget(s, row, readDocument(s, row).costNanos + usage.costNanos);
-  return budget?.onExceed === OnExceed.reject
+  return usage !== undefined && perJobVerdict(s, row, usage.costNanos) === OnExceed.reject
     ? refuse("BUDGET_EXCEEDED", `per-job budget exceeded for job "${s.jobId(row)}"`)
     : undefined;
 }
@@ -151,8 +114,12 @@ export function chargeAck(s: State, row: number, ack: Acknowledgement, change: D
   const usage = usageIn(ack);
   if (usage === undefined) return;
   const facts = (change.facts ??= readFacts(s, row));
-  checkPerJobLimit(s, row, facts.costNanos, usage);
+  const queue = s.queueOfJob(row);
+  // A cheap ack can bring the queue's average cost back below a per-job limit.
+  const mayOpen = queue.pending > 0 && rejectsQueue(s, queue.name, s.logTimeMs);
+  noteUnreservedCost(s, row, usage);
   charge(s, row, usage, true);
+  if (mayOpen) s.wake(queue);
   facts.costNanos += usage.costNanos;
 }
 
@@ -160,72 +127,102 @@ export function chargeRunningJob(s: State, row: number, report: Uint8Array): tru
   const usage = readUsage(report);
   if (usage === undefined) return undefined;
   charge(s, row, usage, false);
-  const before = readDocument(s, row).costNanos;
-  updateFacts(s, row, { costNanos: before + usage.costNanos });
-  checkPerJobLimit(s, row, before, usage);
+  noteUnreservedCost(s, row, usage);
+  updateFacts(s, row, { costNanos: readDocument(s, row).costNanos + usage.costNanos });
   return enforcePerJobLimit(s, row);
 }
 
-/** Returns true if a running job has cost more than a per-job budget allows. The budget may hold or cancel the job. */
+/** A job that spends without reserving is checked against its budgets before each lease again. */
+export function noteUnreservedCost(s: State, row: number, usage: Usage): void {
+  if (usage.costNanos > 0) s.jobs.clearFlag(row, reservesFirst);
+}
+
+/** Returns true if a running job or an ancestor has cost more than a per-job budget allows, which may stop the job. */
 export function enforcePerJobLimit(s: State, row: number): true | undefined {
-  const budget = exceededPerJobBudget(s, row, readDocument(s, row).costNanos);
-  if (budget?.onExceed === OnExceed.hold)
-    holdJob(s, row, `per-job budget exceeded for job "${s.jobId(row)}"`, BudgetHold.perJob);
-  else if (budget?.onExceed === OnExceed.reject) {
+  const verdict = perJobVerdict(s, row);
+  if (verdict === OnExceed.hold)
+    holdRunningJob(s, row, { kind: HoldKind.JOB_BUDGET, reason: `per-job budget exceeded for job "${s.jobId(row)}"` });
+  else if (verdict === OnExceed.reject) {
     cancelJob(s, row);
     s.events.setReason(encodeUtf8("per-job budget exceeded"));
   }
-  return budget && true;
+  return verdict > 0 || undefined;
 }
 
 /** Charges what a step has used, which also counts towards `max_cost_usd`. Pass the `change` of a job that is finishing. */
 export function chargeStep(s: State, row: number, usage: Usage, change?: DocumentEdit): void {
   const facts = change?.facts ?? readFacts(s, row);
-  charge(s, row, usage, false);
-  checkPerJobLimit(s, row, facts.costNanos, usage);
+  charge(s, row, usage, false, facts.costNanos - readDocument(s, row).costNanos);
   facts.costNanos += usage.costNanos;
   facts.agentCostNanos += usage.costNanos;
   if (change?.facts === undefined) updateFacts(s, row, facts);
 }
 
-/** Why a reservation was not granted. With `wait`, only other reservations are in its way. */
-export type Denial = { action: "wait" } | { action: "hold" | "reject"; nanos: number; message: string };
+/** A reservation that would exceed a limit. */
+interface Excess {
+  action: "hold" | "reject";
+  step: string;
+  nanos: number;
+  message: string;
+  /** The `limitKey` of each limit that the amount would exceed. */
+  keys: string[];
+}
 
-/** Reserves money for a step of a running job, or returns why it does not fit. The caller acts on the denial. */
+/** Why a reservation was not granted. With `wait`, only other reservations are in its way. */
+export type Denial = { action: "wait" } | Excess;
+
+/**
+ * Reserves money for a step of a running job, or returns why it does not fit. The caller acts on the denial. An approval
+ * covers one reservation of its step up to its amount. It overrules only the limits that held the job, and never a
+ * budget with `reject`.
+ */
 export function reserve(s: State, row: number, step: string, nanos: number): Denial | undefined {
-  const limits = spendingLimits(s, row);
-  const exceeded = limits.find(({ spent, max }) => spent + nanos > max);
-  const fits = limits.every(({ spent, reserved, max }) => spent + reserved + nanos <= max);
-  if (fits || s.jobs.hasFlag(row, overridesBudget)) {
+  s.jobs.setFlag(row, reservesFirst);
+  const { approvedStep, approvedNanos, exceededLimits } = readFacts(s, row);
+  const isApproved = nanos <= approvedNanos && textOf(approvedStep) === step;
+  const overruled = new Set(isApproved ? textOf(exceededLimits).split("\n") : []);
+  const all = spendingLimits(s, row);
+  const limits = isApproved
+    ? all.filter((one) => one.onExceed === OnExceed.reject || !overruled.has(limitKey(one)))
+    : all;
+  if (limits.every(({ spent, reserved, max }) => spent + reserved + nanos <= max)) {
     setReservation(s, row, reservedByJob(s, row) + nanos);
-    if (!fits) s.jobs.clearFlag(row, overridesBudget);
+    if (isApproved) updateFacts(s, row, { approvedNanos: 0 });
     return undefined;
   }
-  if (exceeded === undefined) return { action: "wait" };
-  if (exceeded.kind === "daily") alertOnceADay(s, row, exceeded.budget!);
-  const message = `step "${step}" needs $${usdOf(nanos)}, which would exceed ${describeLimit(s, row, exceeded)}`;
-  return { action: exceeded.onExceed === OnExceed.reject ? "reject" : "hold", nanos, message };
+  const isExceeded = ({ spent, max }: SpendingLimit): boolean => spent + nanos > max;
+  const first = limits.find(isExceeded);
+  if (first === undefined) return { action: "wait" };
+  if (first.kind === "daily") alertOnceADay(s, row, first.budget!);
+  const action = first.onExceed === OnExceed.reject ? "reject" : "hold";
+  const exceeded = action === "reject" ? [first] : all.filter(isExceeded);
+  const names = new Set(exceeded.slice(0, namedLimitsMax).map(describeLimit));
+  if (exceeded.length > namedLimitsMax) names.add("further limits");
+  const message = `step ${JSON.stringify(step)} needs $${usdOf(nanos)}, which would exceed ${[...names].join(" and ")}`;
+  return { action, step, nanos, message, keys: [...new Set(exceeded.map(limitKey))] };
 }
+
+const namedLimitsMax = 5;
 
 /** Holds a running job until the amount fits or a person approves it. The attempt does not count. */
-export function holdForReservation(s: State, row: number, nanos: number, reason: string): void {
-  updateFacts(s, row, { budgetHoldNanos: nanos });
+export function holdForReservation(s: State, row: number, { step, nanos, message, keys }: Excess): void {
+  updateFacts(s, row, { approvedNanos: 0, exceededLimits: encodeUtf8(keys.join("\n")) });
   s.jobs.setAttempt(row, s.jobs.attempt(row) - 1);
-  holdJob(s, row, reason, BudgetHold.reservation);
+  holdRunningJob(s, row, { kind: HoldKind.RESERVATION, reason: message, step, amountUsd: usdOf(nanos) });
 }
 
-/** Alerts if this usage takes the job beyond a per-job budget. */
-function checkPerJobLimit(s: State, row: number, beforeNanos: number, usage: Usage): void {
-  const budget = exceededPerJobBudget(s, row, beforeNanos + usage.costNanos);
-  if (budget !== undefined && beforeNanos <= budget.perJobLimit)
-    alert(s, row, budget, "per_job", beforeNanos + usage.costNanos);
-}
-
-/** Adds usage to the ledger and to the job's budgets. A budget alerts once a day when it reaches its daily limit. */
-function charge(s: State, row: number, usage: Usage, isAck: boolean): void {
+/**
+ * Adds usage to the ledger, the job's budgets and its ancestors. The caller then adds it to the job's own cost, of which
+ * `unsavedNanos` are not stored yet. A budget alerts when a job passes its per-job limit, and once a day at its daily limit.
+ */
+function charge(s: State, row: number, usage: Usage, isAck: boolean, unsavedNanos = 0): void {
   addToLedger(s, s.queueOfJob(row), usage, isAck);
+  if (usage.costNanos === 0) return;
+  for (const [budget, cost] of exceededPerJobBudgets(s, row, unsavedNanos + usage.costNanos))
+    if (cost - usage.costNanos <= budget.perJobLimit) alert(s, row, budget, "per_job", cost);
+  for (const one of ancestorsOf(s, row)) countDescendants(s, one, "costNanos", usage.costNanos);
   const today = dayOf(s.logTimeMs);
-  for (const budget of usage.costNanos === 0 ? [] : jobBudgets(s, row)) {
+  for (const budget of jobBudgets(s, row)) {
     budget.spent = spentOnDay(budget, s.logTimeMs) + usage.costNanos;
     budget.spentDay = today;
     if (isSpent(budget, s.logTimeMs)) alertOnceADay(s, row, budget);

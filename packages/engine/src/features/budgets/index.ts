@@ -3,11 +3,9 @@
 import { BudgetSchema, BudgetService, type SetBudgetRequest } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { entityId, isRefusal, namespaceIn, quoted, type Refusal, refuse, toMessage } from "@corvo/protocol";
 import { isTagWorkSpent } from "../../core/command.js";
-import { readDocument } from "../../core/document.js";
 import { command, defineFeature, onTimer } from "../../core/feature.js";
 import { nanosOf, usdOf } from "../../core/money.js";
 import { foreignNameRefusal, selectNamespaceHint } from "../../core/placement.js";
-import { formatTime, ReasonCode } from "../../core/reasons.js";
 import { canAccess, fullNameOf, fullNameRefusal, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
@@ -42,35 +40,41 @@ import {
 } from "./budgets.js";
 import {
   ackOverBudget,
-  addHold,
-  BudgetHold,
   budgetChanged,
   budgetLeaseCheck,
   chargeAck,
   chargeRunningJob,
-  dropHold,
+  explainBudgets,
   fetchOverBudget,
+  rejectsQueue,
+} from "./enforcement.js";
+import {
+  budgetHolds,
   heldByBudget,
   holdTable,
+  limitsDescendants,
   overridesBudget,
+  reservesFirst,
   reviewHolds,
   reviewTable,
   scheduleReview,
-} from "./enforcement.js";
+  stopReviewing,
+} from "./holds.js";
 import {
   checkReservations,
+  descendantReservationTable,
   recountReservations,
   reservationTable,
   reservedInQueues,
-  spendingLimits,
 } from "./reservations.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
 
 export const budgets = defineFeature({
-  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable],
-  jobFlags: [heldByBudget, overridesBudget],
+  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, descendantReservationTable],
+  jobFlags: [heldByBudget, overridesBudget, reservesFirst, limitsDescendants],
+  holds: budgetHolds,
   commands: [
     command(BudgetService.method.setBudget, setBudget),
     command(BudgetService.method.deleteBudget, (s, request) => {
@@ -149,6 +153,7 @@ export const budgets = defineFeature({
       );
       return fetchOverBudget(s, queues, s.logTimeMs);
     },
+    blocksQueue: (s, queue, nowMs) => rejectsQueue(s, queue.name, nowMs) || undefined,
     beforeLease: budgetLeaseCheck,
     leaseEnded: (s, row) => s.jobs.clearFlag(row, overridesBudget),
     admitAck: ackOverBudget,
@@ -156,18 +161,14 @@ export const budgets = defineFeature({
     // Finding the budgets now counts their work before anything has changed.
     admitUsage: (s, row) => (isTagWorkSpent(s) ? tooMuchTagWork("jobs") : void tagBudgets(s, row)),
     recordUsage: chargeRunningJob,
-    approved: (s, row) => s.jobs.setFlag(row, overridesBudget),
-    holdEnded: dropHold,
-    jobRemoved: dropHold,
-    moved(s, row, _from, flags) {
-      if ((flags & heldByBudget) !== 0) addHold(s, row);
+    jobEnded(s, row) {
+      if (s.jobs.hasFlag(row, limitsDescendants)) scheduleReview(s);
     },
-    explainHold({ s, row, nowMs }, reason) {
-      if (!s.jobs.hasFlag(row, heldByBudget)) return undefined;
-      const untilMs = endsAtMidnight(s, row) ? nextMidnightMs(nowMs) : undefined;
-      const reset = untilMs === undefined ? "" : ` Daily budgets reset at ${formatTime(untilMs)}.`;
-      return { code: ReasonCode.budgetSpent, message: `The job is held by a budget: ${reason}.${reset}`, untilMs };
+    jobRemoved: stopReviewing,
+    moved(s, row) {
+      if (s.jobs.hasFlag(row, heldByBudget | limitsDescendants)) scheduleReview(s); // The new queue may have other budgets.
     },
+    explainQueue: explainBudgets,
     clockStepped(s, ms) {
       if (ms > 0) return; // The timers are then simply reached earlier.
       for (const budget of budgetTable.rows(s)) if (budget.dueMs !== 0) budget.dueMs = nextMidnightMs(s.logTimeMs);
@@ -182,19 +183,10 @@ export const budgets = defineFeature({
     },
     afterSplit(s) {
       recountReservations(s);
-      if (holdTable.count(s) > 0) scheduleReview(s, 0); // The budget that held a job may no longer apply.
+      if (holdTable.count(s) > 0) scheduleReview(s); // The budget that held a job may no longer apply.
     },
   },
 });
-
-/** Reports whether a new day will release a job that a budget holds. */
-function endsAtMidnight(s: State, row: number): boolean {
-  const { budgetHold, budgetHoldNanos } = readDocument(s, row);
-  if (budgetHold !== BudgetHold.reservation) return budgetHold === BudgetHold.spent;
-  return spendingLimits(s, row).every(
-    ({ kind, spent, max }) => (kind === "daily" ? 0 : spent) + budgetHoldNanos <= max,
-  );
-}
 
 /** Replaces the earlier budget for the same target. Today's cost stays counted, and reaching the new limit alerts again. */
 function setBudget(s: State, request: SetBudgetRequest) {

@@ -3,9 +3,7 @@
 //
 // Only an active job has a reservation. Whoever reserves must set it back to 0 in the hook `leaseEnded`.
 
-import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { readDocument } from "../../core/document.js";
-import { nanosOf } from "../../core/money.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
@@ -13,7 +11,8 @@ import { numericKey } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { type BudgetRow, budgetKey, budgetTable, jobBudgets, OnExceed, spentOnDay } from "./budgets.js";
+import { agentCostOf, ancestorsOf, descendantsOf, lineageOf, maxCostOf } from "../../lifecycle/inheritance.js";
+import { type BudgetRow, budgetKey, budgetTable, describeTarget, jobBudgets, OnExceed, spentOnDay } from "./budgets.js";
 
 /** One row for each job that has reserved money, with its total in billionths of a dollar. Each change makes a new row. */
 export const reservationTable = defineTable({
@@ -24,8 +23,21 @@ export const reservationTable = defineTable({
 });
 type Reservation = RowIn<typeof reservationTable>;
 
-const request = new EnqueueRequestReader();
-const agent = new AgentConfigReader();
+/** The total that the descendants of a job have reserved. The key is the job's sequence number. */
+export const descendantReservationTable = defineTable({
+  kind: 49,
+  owner: "server",
+  numbers: ["nanos"],
+  shard: () => undefined,
+});
+
+function countForAncestors(s: State, row: number, nanos: number): void {
+  for (const seq of lineageOf(s, row).ancestors) {
+    const total = descendantReservationTable.findOrAdd(s, noNamespace, numericKey(seq));
+    total.nanos += nanos;
+    if (total.nanos <= 0) total.remove();
+  }
+}
 
 function reservationOf(s: State, row: number): Reservation | undefined {
   if (reservationTable.count(s) === 0) return undefined;
@@ -47,6 +59,7 @@ export function setReservation(s: State, row: number, nanos: number): void {
 export function uncountReservation(s: State, row: number): void {
   const old = reservationOf(s, row);
   if (old === undefined) return;
+  countForAncestors(s, row, -old.nanos);
   for (const budget of jobBudgets(s, row))
     if (old.serial > budget.reservedSince) budget.reserved = Math.max(0, budget.reserved - old.nanos);
 }
@@ -56,20 +69,25 @@ export function countReservation(s: State, row: number, nanos = reservedByJob(s,
   if (nanos <= 0) return;
   const seq = s.jobs.seq(row);
   Object.assign(reservationTable.add(s, noNamespace, numericKey(seq)), { seq, nanos });
+  countForAncestors(s, row, nanos);
   for (const budget of jobBudgets(s, row)) budget.reserved += nanos;
 }
 
-/** Returns the total that jobs have reserved in the queues that `isWanted` accepts, or in all queues. */
+/** Returns the total that the jobs of the queues that `isWanted` accepts, and their descendants, have reserved. */
 export function reservedInQueues(s: State, isWanted?: (queue: string) => boolean): number {
   let sum = 0;
-  for (const { seq, nanos } of reservationTable.rows(s))
-    if (isWanted?.(s.queueOfJob(liveJobRow(s, seq)).name) !== false) sum += nanos;
+  for (const { seq, nanos } of reservationTable.rows(s)) {
+    const row = liveJobRow(s, seq);
+    const queues = [s.queueOfJob(row).name, ...lineageOf(s, row).queues];
+    if (isWanted === undefined || queues.some(isWanted)) sum += nanos;
+  }
   return sum;
 }
 
 /** Counts all reservations again after a split, which removes jobs and changes what budgets cover. */
 export function recountReservations(s: State): void {
   for (const budget of budgetTable.rows(s)) budget.reserved = 0;
+  for (const total of [...descendantReservationTable.rows(s)]) total.remove();
   for (const reservation of [...reservationTable.rows(s)]) {
     const row = liveJobRow(s, reservation.seq);
     if (row === -1) reservation.remove();
@@ -89,6 +107,8 @@ export interface SpendingLimit {
   kind: "daily" | "per_job";
   /** It is undefined for an agent's `max_cost_usd`. */
   budget?: BudgetRow;
+  /** The sequence number of the ancestor whose total cost the limit is on, if it is not on the job's own. */
+  ancestor?: number;
   max: number;
   spent: number;
   reserved: number;
@@ -97,27 +117,34 @@ export interface SpendingLimit {
 
 /** Returns the limits that can stop a job, starting with those that reject. */
 export function spendingLimits(s: State, row: number): SpendingLimit[] {
-  const { costNanos, agentCostNanos } = readDocument(s, row);
-  const reserved = reservedByJob(s, row);
-  const limits = jobBudgets(s, row).flatMap((budget): SpendingLimit[] => {
-    const { dailyLimit, perJobLimit, onExceed } = budget;
-    const spent = spentOnDay(budget, s.logTimeMs);
-    return [
-      { kind: "daily", budget, max: dailyLimit, spent, reserved: budget.reserved, onExceed },
-      { kind: "per_job", budget, max: perJobLimit, spent: costNanos, reserved, onExceed },
-    ];
+  const limits = jobBudgets(s, row).map((budget): SpendingLimit => {
+    const { dailyLimit, reserved, onExceed } = budget;
+    return { kind: "daily", budget, max: dailyLimit, spent: spentOnDay(budget, s.logTimeMs), reserved, onExceed };
   });
-  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
-  const max = nanosOf(agent.read(buf, agentStart, agentEnd).maxCostUsd);
-  if (max > 0) limits.push({ kind: "per_job", max, spent: agentCostNanos, reserved, onExceed: OnExceed.hold });
+  for (const one of [row, ...ancestorsOf(s, row)]) {
+    const ofDescendants = descendantReservationTable.find(s, noNamespace, numericKey(s.jobs.seq(one)))?.nanos ?? 0;
+    const limit = {
+      kind: "per_job",
+      ancestor: one === row ? undefined : s.jobs.seq(one),
+      reserved: reservedByJob(s, one) + ofDescendants,
+    } as const;
+    const spent = readDocument(s, one).costNanos + descendantsOf(s, one).costNanos;
+    for (const budget of jobBudgets(s, one))
+      limits.push({ ...limit, budget, max: budget.perJobLimit, spent, onExceed: budget.onExceed });
+    const max = maxCostOf(s, one);
+    if (max > 0) limits.push({ ...limit, max, spent: agentCostOf(s, one), onExceed: OnExceed.hold });
+  }
   return limits.filter((one) => one.max >= 0 && one.onExceed >= OnExceed.hold).sort((a, b) => b.onExceed - a.onExceed);
 }
 
+/** Identifies a limit. It stays the same when someone changes the limit's amount. */
+export function limitKey({ kind, budget, ancestor = 0 }: SpendingLimit): string {
+  return `${kind} ${ancestor} ${budget?.key ?? ""}`;
+}
+
 /** Names a limit in a message. It gives no amounts, because a server-wide budget includes what other tenants spend. */
-export function describeLimit(s: State, row: number, { kind, budget }: SpendingLimit): string {
-  if (budget === undefined) return "the job's max_cost_usd";
-  const { scope, target } = budgetKey(budget);
-  const covered =
-    scope === "global" ? "all queues" : `${scope} "${scope === "tag" ? target : s.queueOfJob(row).ownName}"`;
-  return `the ${kind === "daily" ? "daily" : "per-job"} budget for ${covered}`;
+export function describeLimit({ kind, budget, ancestor }: SpendingLimit): string {
+  if (budget === undefined) return `${ancestor ? "an ancestor's" : "the job's"} max_cost_usd`;
+  const name = `${kind === "daily" ? "daily" : "per-job"} budget for ${describeTarget(budgetKey(budget))}`;
+  return `${ancestor ? "an ancestor's" : "the"} ${name}`;
 }

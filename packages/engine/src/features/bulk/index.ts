@@ -22,6 +22,7 @@ import {
   runCommand,
   staleLookup,
 } from "../../core/command.js";
+import { readDocument } from "../../core/document.js";
 import { command, defineFeature, internalCommand, onTimer, rawCommand, respond } from "../../core/feature.js";
 import { hasRoomForData } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
@@ -31,7 +32,8 @@ import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
 import { serverTenant, type Tenant, tenantOfCaller, writtenNameFor } from "../../core/tenant.js";
-import { findTargetJob, mayCancel } from "../../lifecycle/job-commands.js";
+import { holdsOf, mayCancel, rulesOf } from "../../lifecycle/holds.js";
+import { findTargetJob } from "../../lifecycle/job-commands.js";
 import { rememberedAnswer } from "../../lifecycle/request-ids.js";
 
 /** States of a task. */
@@ -97,8 +99,8 @@ export interface Since {
 }
 
 /**
- * Reports whether a command's job has changed since a preview found it in the state `expected`. A job that has started
- * or finished in the meantime counts as changed.
+ * Reports whether a command's job has changed since a preview found it in the state `expected`. A job that has started,
+ * has finished or has got another hold in the meantime counts as changed.
  */
 function hasChanged(s: State, c: Command, expected: number, { fence, index }: Since): boolean {
   if (index === 0) return false;
@@ -109,7 +111,9 @@ function hasChanged(s: State, c: Command, expected: number, { fence, index }: Si
     if (!c.hasRecord) return false;
     return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
   }
-  return state !== expected || s.jobs.fence(row) > fence;
+  // A restored job can have an index from another log, which is ahead of this one.
+  const { holdsIndex } = readDocument(s, row);
+  return state !== expected || s.jobs.fence(row) > fence || (holdsIndex > index && holdsIndex <= s.appliedIndex);
 }
 
 /** The key is the task's ID. A task of an admin of all namespaces is stored in `default`, but does not belong to it. */
@@ -158,10 +162,14 @@ export const bulk = defineFeature({
       const started = response && decode(BulkStartedSchema, response);
       return started && { id: started.id, logIndex: Number(started.logIndex) };
     },
-    /** Reports whether a held job can be cancelled. Most held jobs have to be rejected instead. */
-    mayCancelHeldJob(s, _tenant, seq: number): boolean {
+    /** Reports whether the holds of a job allow the bulk action `cancel`, `hold`, `approve` or `reject`. */
+    holdsAllow(s, _tenant, seq: number, action: string): boolean {
       const row = liveJobRow(s, seq);
-      return row !== -1 && mayCancel(s, row);
+      const rules = row === -1 ? [] : holdsOf(s, row).map((hold) => rulesOf(s, hold));
+      if (rules.length === 0) return false;
+      if (action === "cancel") return mayCancel(s, row);
+      if (action === "hold") return !rules.some(({ needsDecision }) => needsDecision);
+      return !rules[0].needsIdFor?.includes(action === "approve" ? "approved" : "rejected");
     },
     /** Returns an encoded `BulkBlock`, which is empty if the block does not exist. */
     bulkBlock: (s, _tenant, serial: number, number: number): Uint8Array =>
@@ -257,7 +265,9 @@ function runChunk(s: State, c: Command): Refusal | undefined {
       else if (hasWrittenEnough(s) || isSchedulerWorkSpent(s)) outcomes[i] = BulkOutcome.again;
       else
         outcomes[i] = hasChanged(s, single, state, since) ? BulkOutcome.wrongState : bulkOutcome(runCommand(s, single));
-      if (s.events.lastSeq !== eventsBefore) s.events.setReason(r.buf, r.noteStart, r.noteEnd);
+      // An approval sets its own reason, because the event of the job's next hold can follow it.
+      if (s.events.lastSeq !== eventsBefore && r.verb !== Verb.APPROVE)
+        s.events.setReason(r.buf, r.noteStart, r.noteEnd);
     } catch (cause) {
       badMessage(cause); // This throws again unless the item was malformed.
     }

@@ -4,6 +4,7 @@
 // Read `scheduler.ts` first for the rules, then `keys.ts` for what opens and closes a key, and `tree.ts` for the data
 // structure that makes blocked jobs cost nothing.
 
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { defineFeature, onTimer } from "../../core/feature.js";
 import { schedulerFlag } from "../../core/tables/queues.js";
@@ -63,6 +64,7 @@ export const flowControl = defineFeature({
   ],
   jobOptions: [EnqueueRequestSchema.field.flow],
   jobFlags: [schedulerFlag],
+  holds: [{ kind: HoldKind.UNKNOWN_LIMIT, admitRelease: admitApproval, ended: addMissingUses }],
   hooks: {
     admit: admitJob,
     admitToQueue: groupDepthRefusal,
@@ -73,8 +75,6 @@ export const flowControl = defineFeature({
     revived: (s, row, request, _job, queue) => addTicket(s, row, request, queue),
     admitMove,
     moving: moveTicket,
-    admitApproval,
-    holdEnded: addMissingUses,
     jobRemoved: removeTicket,
     beforeLease: (_s, queue) => schedulerOf(queue)?.leaseCheck,
     forbidsPrefetch: () => true,

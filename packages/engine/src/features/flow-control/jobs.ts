@@ -2,19 +2,18 @@
 // is freed with the job. This file also applies the reports that workers send about a job's limits.
 
 import { FlowReader, LimitReportReader, LimitUseReader } from "@corvo/gen/corvo/v1/flow_fast.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { badMessage, defer } from "../../core/command.js";
-import { changeDocument, DocumentEdit, readFacts } from "../../core/document.js";
 import type { Reports } from "../../core/hooks.js";
-import { enter, leave } from "../../core/lists.js";
 import { findQueueOf, isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
-import { EventType } from "../../core/tables/event-types.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { type Queue, schedulerFlag } from "../../core/tables/queues.js";
 import { ownNameFor } from "../../core/tenant.js";
+import { holdJob } from "../../lifecycle/holds.js";
 import { none } from "./columns.js";
 import { joinGroup, leaveGroup } from "./groups.js";
 import { extendPause, findOrAddKey, refreshKey } from "./keys.js";
@@ -152,16 +151,7 @@ function addUses(flow: FlowState, ticket: number, f: FlowReader, queue: Queue): 
 function holdLater(s: State, seq: number, { namespace }: Queue, reason: string): void {
   const run = (): void => {
     const row = liveJobRow(s, seq);
-    if (row === -1 || !isVisible(s, row)) return;
-    const queue = leave(s, row);
-    const change = new DocumentEdit();
-    change.hold = encodeUtf8(reason);
-    change.facts = { ...readFacts(s, row), heldAtMs: s.logTimeMs };
-    changeDocument(s, row, change);
-    if (s.jobs.state(row) === JobState.pending) s.jobs.setDueMs(row, 0);
-    enter(s, row, queue, JobState.held);
-    s.emitJobEvent(EventType.held, row, queue);
-    s.events.setReason(change.hold);
+    if (row !== -1 && isVisible(s, row)) holdJob(s, row, { kind: HoldKind.UNKNOWN_LIMIT, reason });
   };
   defer(s, { namespace, run });
 }

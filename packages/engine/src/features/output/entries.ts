@@ -115,8 +115,8 @@ export class OutputWriter {
 }
 
 /** Tells the readers of a job's output that one of its steps is waiting for a person's answer. */
-export function appendQuestion(s: State, row: number, step: string, text: string): void {
-  new OutputWriter(s, row).add({ kind: OutputKind.QUESTION, step, text }).save();
+export function appendQuestion(s: State, row: number, step: string, text: string, holdId: string): void {
+  new OutputWriter(s, row).add({ kind: OutputKind.QUESTION, step, text, holdId }).save();
 }
 
 /** How and when a job has finished. */

@@ -23,7 +23,7 @@ import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { cancelJob } from "../../lifecycle/finish.js";
-import { isHeldForReview } from "../../lifecycle/suspension.js";
+import { isHeldForReview } from "../../lifecycle/holds.js";
 
 /**
  * The key is the schedule's name.

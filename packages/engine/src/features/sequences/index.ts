@@ -7,12 +7,14 @@
 
 import { FlowReader, SequenceReader } from "@corvo/gen/corvo/v1/flow_fast.js";
 import { SequenceMode } from "@corvo/gen/corvo/v1/flow_pb.js";
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, quoted, refuse } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
 import { defineFeature } from "../../core/feature.js";
+import type { Decision } from "../../core/hold-rules.js";
 import { resetParking, timesParked } from "../../core/lists.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
 import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
@@ -46,6 +48,7 @@ export const sequences = defineFeature({
   jobOptions: [EnqueueRequestSchema.field.flow],
   jobFlags: [inSequence],
   parkingCounters: [behindEarlierJob],
+  holds: [{ kind: HoldKind.FAILED_SEQUENCE, allowsCancel: true, ended: releaseFailedJob }],
   queries: {
     /** Returns a number that is higher for later jobs of a sequence, or undefined if the job is not waiting in one. */
     sequencePosition(s, _tenant, job: { seq: number }): number | undefined {
@@ -76,19 +79,10 @@ export const sequences = defineFeature({
     },
     needsPayload: (s, row) => isCollecting(memberOf(s, row)) || undefined,
     leased: (s, row) => close(s, memberOf(s, row)),
-    holdEnded: (s, row) => close(s, memberOf(s, row)),
-    holdFailedJob(s, row) {
-      if (!storedOptions(s, row).holdOnFailure) return undefined;
-      memberOf(s, row).hasFailed = true;
-      return "the job failed, and its sequence has hold_on_failure";
-    },
-    mayCancelHeldJob: (s, row) => memberOf(s, row).hasFailed || undefined,
-    approved(s, row) {
-      if (!releaseFailedJob(s, row)) return;
-      updateFacts(s, row, { attemptsBefore: 0 });
-      s.jobs.setAttempt(row, 0);
-    },
-    revised: (s, row) => void releaseFailedJob(s, row),
+    holdFailedJob: (s, row) =>
+      storedOptions(s, row).holdOnFailure
+        ? { kind: HoldKind.FAILED_SEQUENCE, reason: "the job failed, and its sequence has hold_on_failure" }
+        : undefined,
     admitMove(s, row) {
       if (s.jobs.state(row) !== JobState.active) return undefined;
       const message = `Job "${s.jobId(row)}" cannot be moved while it is running, because it belongs to a sequence. Wait until the attempt has finished, or hold the job first.`;
@@ -97,10 +91,10 @@ export const sequences = defineFeature({
     moving(s, row, target) {
       close(s, memberOf(s, row));
       if (target === s.queueOfJob(row)) return; // The job keeps its place, because the order must not change.
-      const { mode, hasFailed } = memberOf(s, row);
+      const { mode } = memberOf(s, row);
       remove(s, row);
       resetParking(s, row, behindEarlierJob);
-      append(s, row, target, keyOf(storedOptions(s, row)), mode).hasFailed = hasFailed;
+      append(s, row, target, keyOf(storedOptions(s, row)), mode);
     },
     jobEnded: remove,
     explainJob: explainSequence,
@@ -112,13 +106,13 @@ export const sequences = defineFeature({
   },
 });
 
-/** Prepares a job that `hold_on_failure` has held to run again. Returns false if the job is held for another reason. */
-function releaseFailedJob(s: State, row: number): boolean {
-  const member = memberOf(s, row);
-  if (!member.hasFailed) return false;
-  member.hasFailed = false;
+/** Prepares a job that `hold_on_failure` has held to run again. */
+function releaseFailedJob(s: State, row: number, _hold: Hold, decision: Decision | undefined): void {
+  if (decision === "rejected") return;
   s.hooks.failedJobReleased.each(s.jobs.flags(row), s, row);
-  return true;
+  if (decision !== "approved") return;
+  updateFacts(s, row, { attemptsBefore: 0 });
+  s.jobs.setAttempt(row, 0);
 }
 
 /** Reads a request's `flow.sequence`, if it has one. The result is valid until the next call. */
@@ -181,6 +175,7 @@ function explainSequence({ s, row }: ExplainSubject, reasons: Reason[]): void {
     message: `The job is waiting for the earlier jobs of the sequence ${quoted(key)}. The first is job ${id}, which is ${jobStateNames[state]}.`,
     jobIds: [id],
     name: jobStateNames[state],
-    remedy: state === JobState.held ? `corvo approve ${id}` : undefined,
+    // Nobody should approve the first job without seeing why it is held.
+    remedy: state === JobState.held ? `corvo explain ${id}` : undefined,
   });
 }

@@ -24,14 +24,13 @@ export const sequenceTable = defineTable({ kind: 45, owner: "namespace", numbers
  * - `isOpen` says that later requests may be merged into the job.
  * - `dueByMs` is the latest time to which the mode `replace` can postpone the job, or 0 if there is no such time.
  * - `room` is the number of items that the mode `collect` can still add.
- * - `hasFailed` says that the job is held because of `hold_on_failure`.
  */
 export const memberTable = defineTable({
   kind: 46,
   owner: "namespace",
   numbers: ["seq", "sequence", "prev", "next", "dueByMs"],
   integers: ["mode", "room"],
-  flags: ["isOpen", "hasFailed"],
+  flags: ["isOpen"],
 });
 export type Member = RowIn<typeof memberTable>;
 

@@ -1,5 +1,6 @@
 // The modes `replace` and `collect`, which merge a request into the last job of its sequence instead of adding a job.
-// Only an open job takes requests. A job is closed for good when it is leased, held or moved, or when it is full.
+// Only an open job takes requests. A job is closed for good when it is leased or moved, or when it is full. It also
+// takes no requests once it has been held.
 //
 // Collecting needs the job's earlier items, and commands cannot read values. The payload of a job that collects therefore
 // stays in memory until the job is closed.
@@ -10,6 +11,7 @@ import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { countJsonItems, isBlank, limits } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
+import { readDocument } from "../../core/document.js";
 import { perCommand } from "../../core/feature.js";
 import { valueBytesMin } from "../../core/limits.js";
 import { enter, leave } from "../../core/lists.js";
@@ -71,7 +73,8 @@ function itemsOf(r: EnqueueRequestReader, { mode }: SequenceReader): number {
 function openRow(s: State, member: Member | undefined): number {
   if (!member?.isOpen) return -1;
   const row = liveJobRow(s, member.seq);
-  return isVisible(s, row) && s.jobs.state(row) !== JobState.held ? row : -1;
+  // A job that has ever been held keeps its payload, because a reviewer may have approved it.
+  return isVisible(s, row) && readDocument(s, row).holdsTotal === 0 ? row : -1;
 }
 
 function describe(s: State, member: Member | undefined): OpenJob | undefined {

@@ -1,7 +1,7 @@
 // Steps that enqueue a child job. The child knows its parent's ID and the step's name, and its outcome finishes that step.
 // When the parent finishes first, its open steps and their children are cancelled.
 
-import { beginMessage, endMessage, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
@@ -15,15 +15,16 @@ import { defer } from "../../core/command.js";
 import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
 import { perEntry } from "../../core/feature.js";
 import { writtenBytesMax } from "../../core/limits.js";
-import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js";
+import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
+import { Inheritance } from "../../lifecycle/inheritance.js";
 import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
@@ -40,15 +41,12 @@ const w = new Writer(4096);
 const request = new EnqueueRequestReader();
 const list = new EnqueueBatchRequestReader();
 
-function putChild(parentId: string, { job }: Call): void {
-  putRaw(w, job, 0, job.length);
-  putText(w, EnqueueRequestTag.parentId, parentId);
-}
-
 /** Returns why a job cannot enqueue all of these children, which are listed by the names of their steps. */
 export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, Call>): Refusal | undefined {
   if (calls.size === 0) return undefined;
-  const parentId = s.jobId(row);
+  const inheritance = new Inheritance(s, row);
+  const tooLarge = inheritance.sizeRefusal(calls.size, "steps");
+  if (tooLarge !== undefined) return tooLarge;
   const waiting = withAncestors(s, row);
   w.reset();
   for (const [name, call] of calls) {
@@ -58,7 +56,9 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
       return refuse("INVALID_VALUE", message, { field: "call.job.flow.sequence" });
     }
     const at = beginMessage(w, EnqueueBatchRequestTag.jobs, call.job.length);
-    putChild(parentId, call);
+    const problem = inheritance.putChild(w, call.job);
+    if (problem !== undefined)
+      return refuse("INVALID_VALUE", `Step ${quoted(name)}: ${problem}`, { field: "call.job.tags_json" });
     endMessage(w, at);
   }
   // Features count the jobs of one list per command, and the lists of earlier updates have been added or rejected by now.
@@ -74,10 +74,9 @@ export function callsRefusal(s: State, row: number, calls: ReadonlyMap<string, C
 }
 
 /** Records a new call, and enqueues its child, which `callsRefusal` has accepted. */
-export function startCall(run: Run, name: string, afterVersion: number, call: Call): void {
-  const { s, row } = run;
-  w.reset();
-  putChild(s.jobId(row), call);
+export function startCall(run: Run, name: string, afterVersion: number, call: Call, inheritance: Inheritance): void {
+  const { s } = run;
+  inheritance.putChild(w.reset(), call.job);
   const child = insertPrevalidated(s, request.read(w.view()));
   const childJobId = isRefusal(child) ? "" : formatJobId(child.createdMs, child.seq);
   const step = addStep(run, name, { kind: StepKind.CALL, afterVersion, childJobId, detached: call.detached });
@@ -88,6 +87,17 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   const childRow = liveJobRow(s, child.seq);
   s.jobs.setFlag(childRow, usesSteps);
   updateFacts(s, childRow, { parentStep: encodeUtf8(name) });
+  inheritance.adopt(childRow);
+}
+
+/** Returns an error if a child would end up in a sequence behind a job that waits for it. */
+export function moveRefusal(s: State, row: number, target: Uint8Array): Refusal | undefined {
+  if (findQueue(s, target, 0, target.length) === s.queueOfJob(row)) return undefined;
+  const waiting = withAncestors(s, row).slice(1);
+  const moved = request.read(replaceField(s.arena.view(s.jobs.request(row)), EnqueueRequestTag.queue, target));
+  if (!waiting.some((one) => joinsSequenceOf(s, one, moved))) return undefined;
+  const message = `Job "${s.jobId(row)}" would never start in that queue, because its sequence there has a job that waits for it. Choose another queue.`;
+  return refuse("INVALID_VALUE", message, { field: "queue" });
 }
 
 function failed(errorReason: string, error: string | Uint8Array): StepRecordInit {
@@ -158,10 +168,10 @@ function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): S
 }
 
 /** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
-export function cancelOpenSteps(run: Run): void {
+export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
   const { s, journal } = run;
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
-  for (const step of stepsOf(s, journal)) {
+  for (const step of among) {
     if (!step.isOpen) continue;
     stopListening(run, step);
     changeStep(run, step, { state: StepState.CANCELLED });

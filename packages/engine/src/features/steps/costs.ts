@@ -7,7 +7,14 @@ import type { DocumentEdit } from "../../core/document.js";
 import { nanosOf, usdOf } from "../../core/money.js";
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { chargeStep, type Denial, enforcePerJobLimit, holdForReservation, reserve } from "../budgets/enforcement.js";
+import {
+  chargeStep,
+  type Denial,
+  enforcePerJobLimit,
+  holdForReservation,
+  noteUnreservedCost,
+  reserve,
+} from "../budgets/enforcement.js";
 import { reservedByJob, setReservation } from "../budgets/reservations.js";
 import { addUsage, emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { finishStep } from "./finish.js";
@@ -66,7 +73,10 @@ function saveOpenStep(
   return open;
 }
 
-/** Replaces a step's reservation, if it has one, with its usage. Returns the fields of its record that change. */
+/**
+ * Replaces a step's reservation, if it has one, with its usage. Without a report, the whole reservation is charged as
+ * an estimate. Returns the fields of the step's record that change.
+ */
 export function chargeExecution(
   { s, row }: Run,
   open: Step | undefined,
@@ -75,10 +85,12 @@ export function chargeExecution(
 ): StepRecordInit {
   const reserved = reservedByStep(open);
   if (reserved > 0) setReservation(s, row, reservedByJob(s, row) - reserved);
-  if (usage === undefined) return { reservedUsd: 0 };
+  if (usage === emptyUsage || (usage === undefined && reserved === 0)) return { reservedUsd: 0 };
+  const charged = usage ?? { ...emptyUsage, costNanos: reserved };
   spending.isUnreserved ||= reserved === 0;
-  chargeStep(s, row, usage);
-  return { reservedUsd: 0, usage: totalUsage(open, usage) };
+  if (charged.costNanos > reserved) noteUnreservedCost(s, row, charged);
+  chargeStep(s, row, charged);
+  return { reservedUsd: 0, usage: totalUsage(open, charged), ...(usage === undefined && { costEstimated: true }) };
 }
 
 /** Returns the usage of all executions of a step, including a new one. */
@@ -96,7 +108,7 @@ function totalUsage(open: Step | undefined, usage: Usage): StepRecordInit["usage
 export function enforceBudgets({ s, row }: Run, { denial, isUnreserved }: Spending): void {
   if (isUnreserved) enforcePerJobLimit(s, row);
   if (denial?.action === "hold" && s.jobs.state(row) === JobState.active && reservedByJob(s, row) === 0)
-    holdForReservation(s, row, denial.nanos, denial.message);
+    holdForReservation(s, row, denial);
 }
 
 /** Charges all reservations of a job whose lease has ended, because nobody can report their real cost any more. */

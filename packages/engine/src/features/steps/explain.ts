@@ -12,11 +12,12 @@ import {
 } from "../../core/reasons.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { approveCommand } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { isAwaited } from "./finish.js";
+import { awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import { findRun, type Run, type Step, stepsOf } from "./tables.js";
-import { awaitedQuestion } from "./waits.js";
 
 const code = ReasonCode.waitsForStep;
 
@@ -34,11 +35,11 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
 }
 
 function explainWait(run: Run, wait: Step): Reason {
-  const { name, question, signals, steps } = wait.load();
+  const { name, question, holdId, signals, steps } = wait.load();
   const id = run.s.jobId(run.row);
   const untilMs = wait.dueMs;
   const options = [
-    ...(question === "" ? [] : [`an answer to ${quoted(question)}`]),
+    ...(question === "" ? [] : [`an answer to ${JSON.stringify(question)}`]),
     ...signals.map((signal) => `the signal ${quoted(signal)}`),
     ...steps.map((step) => `the step ${quoted(step)}`),
   ];
@@ -53,8 +54,7 @@ function explainWait(run: Run, wait: Step): Reason {
     run.s,
     steps.map((step) => findStep(run, step)!),
   );
-  const remedy =
-    question === "" ? withName(`corvo signal ${id}`, signals.at(0)) : withName(`corvo approve ${id} --step`, name);
+  const remedy = question === "" ? withName(`corvo signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
   return { code, message, name, detail, untilMs, jobIds, remedy };
 }
 

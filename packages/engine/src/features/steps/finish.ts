@@ -5,8 +5,9 @@ import type { StepRecordInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { askingFlag, resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
+import { resume, suspend, suspendedFlag } from "../../lifecycle/suspension.js";
 import { isInTime, oldestWait, stopListening } from "./listeners.js";
+import { asHold, awaitedQuestion } from "./questions.js";
 import { changeStep, nameOf, readStep } from "./records.js";
 import type { Run, Step } from "./tables.js";
 
@@ -28,9 +29,15 @@ export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void 
     for (let wait = oldestWait(run, `step:${name}`); wait; wait = oldestWait(run, `step:${name}`))
       finished.push(close(run, wait, isInTime(run, wait) ? triggeredByStep(name) : timedOut()));
   resetAttempts(run);
-  if (!s.jobs.hasFlag(row, suspendedFlag)) return;
-  if (journal.needed <= 0) resume(s, row);
-  else if (isQuestion && s.jobs.hasFlag(row, askingFlag)) suspend(s, row);
+  if (s.jobs.hasFlag(row, suspendedFlag) && (isQuestion || journal.needed <= 0)) resumeOrWait(run);
+}
+
+/** Gives a suspended job the state that its steps call for. */
+export function resumeOrWait(run: Run): void {
+  const { s, row, journal } = run;
+  if (journal.needed <= 0) return resume(s, row);
+  const question = awaitedQuestion(run);
+  suspend(s, row, question && asHold(question));
 }
 
 /** Writes a step's outcome, and returns its name. */

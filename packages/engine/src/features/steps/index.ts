@@ -11,13 +11,20 @@ import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
-import { cancelOpenSteps, cancelOrphan, reportToParent } from "./calls.js";
+import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
 import { forfeitReservations } from "./costs.js";
 import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
+import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
-import { readStep } from "./records.js";
-import { clearSteps, removeUnhandledFailures, retryRefusal, reviveSteps } from "./retry.js";
+import {
+  clearSteps,
+  removeUnhandledFailures,
+  retryRefusal,
+  reviseSteps,
+  revisionRefusal,
+  reviveSteps,
+} from "./retry.js";
 import {
   findJournal,
   findRun,
@@ -29,12 +36,13 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
-import { answerQuestion, awaitedQuestion, signalJob, timeOut } from "./waits.js";
+import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
   tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable],
   jobFlags: [usesSteps],
+  holds: [questionRules],
   commands: [rawCommand(Verb.WRITE_STEPS, writeSteps), command(StepService.method.signalJob, signalJob)],
   queries: { liveSteps, archivedSteps },
   timers: [
@@ -49,14 +57,10 @@ export const steps = defineFeature({
     describeRenewal: (s, row, out) => putCursor(s, row, out, HeartbeatJobResponseTag.stepsCursor),
     countSteps: (s, job) =>
       typeof job === "number" ? findJournal(s, job)?.steps : archivedOwnedRecords(stepTable, job).length,
-    awaitedQuestion(s, row) {
-      const wait = awaitedQuestion(findRun(s, row)!);
-      const r = wait && readStep(wait);
-      return r?.buf.slice(r.questionStart, r.questionEnd);
-    },
-    answer: answerQuestion,
+    admitRevision: revisionRefusal,
+    revised: reviseSteps,
     admitMove(s, row, target) {
-      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return undefined;
+      if (tenantOfQueue(s, target, 0, target.length) === tenantOfJob(s, row)) return moveRefusal(s, row, target);
       const message = `Job "${s.jobId(row)}" cannot move to another namespace, because it has steps or signals. Choose a queue in the same namespace.`;
       return refuse("WRONG_STATE", message);
     },

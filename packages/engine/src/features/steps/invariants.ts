@@ -5,8 +5,10 @@ import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { askingFlag, suspendedFlag } from "../../lifecycle/suspension.js";
+import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
+import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { isAwaited } from "./finish.js";
+import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
   findRun,
@@ -21,7 +23,6 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
-import { awaitedQuestion } from "./waits.js";
 
 export function checkSteps(s: State): void {
   const { jobs } = s;
@@ -33,7 +34,7 @@ export function checkSteps(s: State): void {
     if (jobs.hasFlag(row, suspendedFlag)) {
       ensure(run !== undefined, `row ${row} is suspended without steps`);
       checkSuspension(run);
-    } else if (jobs.hasFlag(row, askingFlag) || (jobs.state(row) === JobState.scheduled && jobs.dueMs(row) === 0))
+    } else if (holdsOf(s, row).some(isQuestion) || (jobs.state(row) === JobState.scheduled && jobs.dueMs(row) === 0))
       ensure(false, `row ${row} is waiting, but is not suspended`);
   }
   ensure(unowned === 0, `${unowned} rows of steps belong to no job`);
@@ -80,11 +81,9 @@ function checkSuspension(run: Run): void {
   const { s, row, journal } = run;
   const awaited = stepsOf(s, journal).filter((step) => isAwaited(run, step)).length;
   ensure(journal.needed > 0 && journal.needed <= awaited, `row ${row} waits for ${journal.needed} of ${awaited} steps`);
-  const hasQuestion = awaitedQuestion(run) !== undefined;
-  const isHeld = s.jobs.state(row) === JobState.held;
-  const isScheduled = s.jobs.state(row) === JobState.scheduled;
-  ensure(
-    s.jobs.hasFlag(row, askingFlag) ? isHeld && hasQuestion : isHeld || (isScheduled && !hasQuestion),
-    `the suspended row ${row} is in the wrong state`,
-  );
+  const question = awaitedQuestion(run);
+  const hold = holdsOf(s, row).find(isQuestion);
+  ensure(hold?.id === (question && asHold(question).id), `the wrong question holds the suspended row ${row}`);
+  const state = s.jobs.state(row);
+  ensure(state === JobState.held || state === JobState.scheduled, `the suspended row ${row} is in the wrong state`);
 }

@@ -1,10 +1,11 @@
-// Decides which steps a finished job keeps when it runs again. A step follows another one if that one had finished when
+// Decides which steps a job keeps when it is retried or revised. A step follows another one if that one had finished when
 // the worker started the step. A failure that something follows was handled by the job, so by default it is kept.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
@@ -12,13 +13,25 @@ import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
+import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps } from "./calls.js";
-import { addSignal, insertStep, nameOf, readStep, timestampMs, workOfRow } from "./records.js";
+import {
+  addSignal,
+  changeStep,
+  findStep,
+  insertStep,
+  nameOf,
+  readStep,
+  removeSignal,
+  timestampMs,
+  workOfRow,
+} from "./records.js";
 import {
   findOrAddRun,
   findRun,
   type Run,
   type Step,
+  signalsOf,
   signalTable,
   startEpoch,
   stepsOf,
@@ -33,7 +46,14 @@ const unread = new UnreadSignalReader();
 export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefined {
   const { fromStep } = retryOptions(s.command);
   if (fromStep === "" || findRecord(archivedOwnedRecords(stepTable, job), fromStep) !== undefined) return undefined;
-  const id = formatJobId(job.createdMs, job.seq);
+  return noSuchStep(formatJobId(job.createdMs, job.seq), fromStep);
+}
+
+export function revisionRefusal(s: State, row: number, { fromStep }: Revision): Refusal | undefined {
+  return fromStep === "" || findStep(findRun(s, row), fromStep) ? undefined : noSuchStep(s.jobId(row), fromStep);
+}
+
+function noSuchStep(id: string, fromStep: string): Refusal {
   const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo steps ${id}\` to list its steps.`;
   return refuse("NOT_FOUND", message, { field: "from_step" });
 }
@@ -45,12 +65,15 @@ function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | un
 /** Returns a test for the completed and failed steps that the current command runs again. */
 function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
   const { fromStep, fromStart } = retryOptions(s.command);
-  if (fromStep !== "") {
-    const from = record.read(findRecord(steps, fromStep)!).finishedVersion;
-    return (r) => r.finishedVersion === from || r.afterVersion >= from;
-  }
+  if (fromStep !== "") return selectFrom(steps, fromStep);
   if (fromStart || job.state === JobState.completed) return () => true;
   return selectUnhandledFailures(steps);
+}
+
+/** Selects a step and those that follow it. Nothing follows an open step. */
+function selectFrom(steps: Uint8Array[], name: string): (r: StepRecordReader) => boolean {
+  const from = record.read(findRecord(steps, name)!).finishedVersion || Infinity;
+  return (r) => r.afterVersion >= from || nameOf(r) === name;
 }
 
 function selectUnhandledFailures(steps: Uint8Array[]): (r: StepRecordReader) => boolean {
@@ -72,7 +95,6 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
   const removed = new Set<string>();
   for (const bytes of steps) {
     const r = record.read(bytes);
-    const triggerName = textOf(bytes, r.triggerNameStart, r.triggerNameEnd);
     if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
       run.journal.version = r.finishedVersion;
       insertStep(run, nameOf(r), bytes);
@@ -80,33 +102,72 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void
     }
     removed.add(nameOf(r));
     const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
-    if (r.trigger === WaitTrigger.SIGNAL)
-      addSignal(run, triggerName, result, timestampMs(bytes, r.finishedAtStart, r.finishedAtEnd));
+    if (r.trigger === WaitTrigger.SIGNAL) returnSignal(run, r);
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
-  for (const bytes of archivedOwnedRecords(signalTable, job)) {
-    const r = unread.read(bytes);
-    const sentMs = timestampMs(bytes, r.sentAtStart, r.sentAtEnd);
-    addSignal(run, textOf(bytes, r.nameStart, r.nameEnd), bytes.subarray(r.valueJsonStart, r.valueJsonEnd), sentMs);
-  }
+  for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
 export function removeUnhandledFailures(s: State, row: number): void {
+  repeatSteps(s, row, selectUnhandledFailures);
+}
+
+/** Removes the steps that a reviewer wants to run again. New input also voids all questions and their answers. */
+export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
+  repeatSteps(s, row, (steps) => {
+    const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
+    return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
+  });
+}
+
+/** Removes some steps of a held job, together with the waits that depend on them. The job is then no longer suspended. */
+function repeatSteps(s: State, row: number, select: typeof selectUnhandledFailures): void {
   const run = findRun(s, row);
   if (run === undefined) return;
   const steps = stepsOf(s, run.journal);
   s.work.archivedBytes += steps.length * workOfRow;
-  const isRepeated = selectUnhandledFailures(steps.map(({ bytes }) => bytes));
+  const isRepeated = select(steps.map(({ bytes }) => bytes));
   const removed = new Set<string>();
-  const repeated: Step[] = [];
-  for (const step of steps) {
+  const repeated = steps.filter((step) => {
     const r = readStep(step);
-    if (!isRepeated(r) && !hasLostWinner(r, removed)) continue;
-    removed.add(nameOf(r));
-    repeated.push(step);
+    const waitsInVain = step.isOpen && step.load().steps.some((name) => removed.has(name));
+    return (isRepeated(r) || hasLostWinner(r, removed) || waitsInVain) && removed.add(nameOf(r));
+  });
+  if (repeated.length === 0) return;
+  endSuspension(s, row);
+  cancelOpenSteps(run, repeated);
+  returnSignals(run, repeated);
+  removeSteps(run, repeated);
+}
+
+/** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */
+function returnSignals(run: Run, steps: Step[]): void {
+  const later = signalsOf(run.s, run.journal);
+  for (const step of steps) {
+    const r = record.read(step.bytes);
+    if (r.trigger !== WaitTrigger.SIGNAL) continue;
+    returnSignal(run, r);
+    changeStep(run, step, { resultJson: "" }); // The value now belongs to the signal.
   }
-  if (repeated.length > 0) removeSteps(run, repeated);
+  for (const signal of later) {
+    const { bytes } = signal;
+    removeSignal(run, signal);
+    restoreSignal(run, bytes);
+  }
+}
+
+function restoreSignal(run: Run, bytes: Uint8Array): void {
+  const r = unread.read(bytes);
+  const sentMs = timestampMs(bytes, r.sentAtStart, r.sentAtEnd);
+  addSignal(run, textOf(bytes, r.nameStart, r.nameEnd), bytes.subarray(r.valueJsonStart, r.valueJsonEnd), sentMs);
+}
+
+function returnSignal(run: Run, r: StepRecordReader): void {
+  const { buf } = r;
+  const value = buf.subarray(r.resultJsonStart, r.resultJsonEnd);
+  const sentMs = timestampMs(buf, r.finishedAtStart, r.finishedAtEnd);
+  addSignal(run, textOf(buf, r.triggerNameStart, r.triggerNameEnd), value, sentMs);
 }
 
 /** Removes all steps of a running job, so that it can use their names again. It keeps the unread signals. */

@@ -4,7 +4,6 @@ import { type StepRecordInit, UnreadSignalReader } from "@corvo/gen/corvo/v1/ste
 import { type SignalJobRequest, StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { newValueRefusal } from "../../core/document.js";
-import type { Answer } from "../../core/hooks.js";
 import { dataRefusal } from "../../core/memory.js";
 import { tooMany } from "../../core/quotas.js";
 import { canAccess, findQueue, isVisible, liveJobRow, queueRefusal } from "../../core/resolve.js";
@@ -12,10 +11,11 @@ import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { storeValue } from "../../core/values.js";
+import { newHoldId } from "../../lifecycle/holds.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { appendQuestion } from "../output/entries.js";
 import { holderOfKey } from "../unique-keys/index.js";
-import { finishStep, isAwaited, timedOut, triggeredByStep } from "./finish.js";
+import { finishStep, timedOut, triggeredByStep } from "./finish.js";
 import { isInTime, listen, oldestWait } from "./listeners.js";
 import {
   addSignal,
@@ -44,7 +44,8 @@ const unread = new UnreadSignalReader();
 export function startWait(run: Run, name: string, afterVersion: number, wait: Wait): void {
   const { signals, steps, question, deadlineMs } = wait;
   const deadline = toTimestamp(deadlineMs);
-  const step = addStep(run, name, { kind: StepKind.WAIT, afterVersion, signals, steps, question, deadline });
+  const holdId = question && newHoldId(run.s, run.row);
+  const step = addStep(run, name, { kind: StepKind.WAIT, afterVersion, signals, steps, question, holdId, deadline });
   const outcome = takeEarliest(run, wait) ?? (deadlineMs <= run.s.logTimeMs ? timedOut() : undefined);
   if (outcome !== undefined) return finishStep(run, step, outcome);
   step.dueMs = deadlineMs;
@@ -52,7 +53,7 @@ export function startWait(run: Run, name: string, afterVersion: number, wait: Wa
   for (const other of steps) listen(run, step, `step:${other}`);
   if (question === "") return;
   listen(run, step, "answer");
-  appendQuestion(run.s, run.row, name, question);
+  appendQuestion(run.s, run.row, name, question, holdId);
 }
 
 /** Returns the outcome for the earliest of a wait's finished steps and unread signals. A signal that wins is removed. */
@@ -141,30 +142,7 @@ function unreadRefusal(s: State, row: number, run: Run | undefined): Refusal | u
   return tooMany(`Job "${s.jobId(row)}" has ${count} unread signals`, limits.unreadSignalsMax, "name", advice);
 }
 
-function journalFull(s: State, row: number, field: string): Refusal {
+export function journalFull(s: State, row: number, field: string): Refusal {
   const message = `The steps and unread signals of job "${s.jobId(row)}" would exceed ${limits.stepsBytesMax} bytes. Send a shorter value.`;
   return refuse("QUOTA_EXCEEDED", message, { field });
-}
-
-/** Returns the oldest question that a suspended job is waiting for. */
-export function awaitedQuestion(run: Run): Step | undefined {
-  return oldestWait(run, "answer", (wait) => isAwaited(run, wait));
-}
-
-/** Implements the hook `answer`. The question that holds the job goes first, because that is the one that people see. */
-export function answerQuestion(s: State, row: number, { step, approved, note }: Answer): true | Refusal | undefined {
-  const run = findRun(s, row);
-  if (run === undefined) return undefined;
-  const wait =
-    step === ""
-      ? (awaitedQuestion(run) ?? oldestWait(run, "answer", (one) => isInTime(run, one)))
-      : findStep(run, step);
-  if (wait === undefined || readStep(wait).questionEnd === 0 || !isInTime(run, wait)) return undefined;
-  if (note.length > 0 && !hasRoom(run, note.length)) return journalFull(s, row, "note");
-  s.emitJobEvent(approved ? EventType.approved : EventType.rejected, row);
-  s.events.setReason(note);
-  s.setEventData({ step: nameOf(readStep(wait)) });
-  const { actor } = s.events;
-  finishStep(run, wait, { state: StepState.COMPLETED, trigger: WaitTrigger.ANSWER, approved, actor, note });
-  return true;
 }

@@ -25,10 +25,12 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
+import { ancestorsOf, Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
 import { tagBudgets } from "../budgets/budgets.js";
-import { readUsage, type Usage } from "../budgets/usage.js";
+import { reservedByJob } from "../budgets/reservations.js";
+import { emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
 import {
   chargeExecution,
@@ -38,7 +40,8 @@ import {
   type Spending,
   settleStep,
 } from "./costs.js";
-import { finishStep, resetAttempts } from "./finish.js";
+import { finishStep, resetAttempts, resumeOrWait } from "./finish.js";
+import { questionOf } from "./questions.js";
 import { putChanges } from "./read.js";
 import { addStep, countedSize, findStep, hasRoom, listenerSize, timestampMs, toTimestamp } from "./records.js";
 import { findOrAddRun, findRun, type Run, type Step } from "./tables.js";
@@ -51,7 +54,7 @@ interface Write {
   afterVersion: number;
   size: number;
   reserveUsd: number;
-  /** The usage of an outcome, or of a failed execution that is being settled. */
+  /** The usage of an outcome, or of a failed execution that is being settled. A report of no usage is `emptyUsage` itself. */
   usage?: Usage;
   outcome?: Outcome;
   wait?: Wait;
@@ -165,9 +168,9 @@ function readWrite(s: State, r: StepWriteReader): Write {
     const result = buf.subarray(o.resultJsonStart, o.resultJsonEnd);
     write.outcome = { result, error: textOf(buf, o.errorStart, o.errorEnd), durationMs: o.durationMs };
     write.size += countedSize(r.runEnd - r.runStart);
-    if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd));
+    if (o.hasUsage) write.usage = readUsage(buf.subarray(o.usageStart, o.usageEnd)) ?? emptyUsage;
   } else if (r.hasSettle) {
-    write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd));
+    write.usage = readUsage(buf.subarray(r.settleStart, r.settleEnd)) ?? emptyUsage;
     write.size += countedSize(r.settleEnd - r.settleStart);
   }
   return write;
@@ -199,6 +202,10 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   for (const [i, write] of writes.entries()) {
     const { name, kind } = write;
     const known = lookUp(name);
+    if (hasChangedQuestion(run, write)) {
+      const message = `Step ${quoted(name)}: it was recorded with another question, and an answer applies only to the question that the reviewer saw. Compute the values in the question in an earlier step, or give the new question another name.`;
+      return refuse("STEP_CHANGED", message, { field: `steps[${i}]` });
+    }
     if (known?.kind === kind && !isOpenRun(known)) continue;
     if (known === undefined) count++;
     size += write.size;
@@ -219,12 +226,21 @@ function updateRefusal(s: State, { row, writes, suspension }: Update): Refusal |
   );
 }
 
-/** Each write with a cost visits all budgets of the job's tags, and an update cannot stop halfway. */
+function hasChangedQuestion(run: Run | undefined, { name, wait }: Write): boolean {
+  const recorded = wait && findStep(run, name);
+  return recorded?.kind === StepKind.WAIT && questionOf(recorded) !== wait!.question;
+}
+
+/** Each write with a cost visits the job's ancestors and all budgets of their tags, and an update cannot stop halfway. */
 function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
   const count = writes.filter(({ kind }) => kind === StepKind.RUN).length;
-  if (count <= 100 || count * tagBudgets(s, row).length <= 100_000) return undefined;
+  if (count <= 100) return undefined;
+  const ancestors = ancestorsOf(s, row);
+  const budgets = [row, ...ancestors].reduce((sum, one) => sum + tagBudgets(s, one).length, 0);
+  const paid = reservedByJob(s, row) > 0 ? count : writes.filter((one) => one.usage || one.reserveUsd > 0).length;
+  if (count * budgets <= 100_000 && paid * ancestors.length ** 2 <= 10_000) return undefined;
   const message =
-    "The job's tags have too many budgets to record this many steps at once. Send up to 100 steps in each update.";
+    "The job has too many budgets or ancestors to record this many steps at once. Send up to 100 steps in each update.";
   return refuse("TOO_LARGE", message, { field: "steps" });
 }
 
@@ -282,17 +298,18 @@ function suspensionRefusal({ names, count }: Suspension, lookUp: StepLookup): Re
 function applyUpdate(s: State, { row, writes, suspension, spending }: Update): void {
   if (writes.length === 0 && suspension === undefined) return;
   const run = findOrAddRun(s, row);
-  for (const write of writes) applyWrite(run, write, spending);
+  const inheritance = writes.some(({ call }) => call) ? new Inheritance(s, row) : undefined;
+  for (const write of writes) applyWrite(run, write, spending, inheritance);
   enforceBudgets(run, spending);
   if (suspension !== undefined && s.jobs.state(row) === JobState.active) suspendRun(run, suspension);
 }
 
-function applyWrite(run: Run, write: Write, spending: Spending): void {
+function applyWrite(run: Run, write: Write, spending: Spending, inheritance: Inheritance | undefined): void {
   const { name, afterVersion, outcome, wait, call } = write;
   const known = findStep(run, name);
   if (known !== undefined && !isOpenRun(known)) return;
   if (wait !== undefined) startWait(run, name, afterVersion, wait);
-  else if (call !== undefined) startCall(run, name, afterVersion, call);
+  else if (call !== undefined) startCall(run, name, afterVersion, call, inheritance!);
   else if (outcome !== undefined) recordOutcome(run, write, known, spending);
   else if (write.reserveUsd > 0) reserveStep(run, write, known, spending);
   else settleStep(run, write, known, spending);
@@ -319,7 +336,8 @@ function suspendRun(run: Run, { names, count }: Suspension): void {
   journal.suspension++;
   journal.needed = count - (names.size - open.length);
   for (const step of open) step.suspension = journal.suspension;
-  suspendActive(s, row, journal.needed <= 0);
+  suspendActive(s, row);
+  resumeOrWait(run);
 }
 
 function putResult(s: State, update: Update | Refusal): void {

@@ -1,0 +1,185 @@
+// What a child gets from the running job that adds it, so that it belongs to the same customer. It inherits the priority
+// and the group unless it has its own, and its tags are added to its parent's. It also gets a lineage, through which its
+// cost counts against its ancestors and their budgets. A job that only names a `parent_id` gets none of this.
+
+import { create } from "@bufbuild/protobuf";
+import { putBytes, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { DescendantsReader, encodeDescendants } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { FlowReader, FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
+import { AgentConfigReader, EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { limits, type Refusal, refuse } from "@corvo/protocol";
+import { readDocument, updateFacts } from "../core/document.js";
+import { perCommand } from "../core/feature.js";
+import { nanosOf } from "../core/money.js";
+import { addOwnedRecord, oldestOwnedRecord } from "../core/owned-records.js";
+import { isVisible, liveJobRow } from "../core/resolve.js";
+import type { State } from "../core/state.js";
+import { defineTable } from "../core/table.js";
+import { decode, encode, encodeUtf8, replaceField } from "../core/tables/bytes.js";
+import { type TagField, tagFields } from "../core/tags.js";
+
+/** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
+const keptAtEachEnd = 16;
+/** No budget has a longer target. */
+const targetCharsMax = 512;
+
+const request = new EnqueueRequestReader();
+const flow = new FlowReader();
+const agent = new AgentConfigReader();
+const noLineage = create(LineageSchema);
+
+/** A lineage never changes, so it is decoded only once for all the steps of a command. */
+const lineages = perCommand(() => new Map<number, Lineage>());
+
+export function lineageOf(s: State, row: number): Lineage {
+  let lineage = lineages(s).get(s.jobs.seq(row));
+  if (lineage !== undefined) return lineage;
+  const { buf, lineageStart, lineageEnd } = readDocument(s, row);
+  if (lineageEnd === lineageStart) return noLineage;
+  lineage = decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
+  lineages(s).set(s.jobs.seq(row), lineage);
+  return lineage;
+}
+
+/** An ancestor's `Descendants`. They are a record of their own, so that a change does not rewrite its document. */
+export const descendantsTable = defineTable({ kind: 55, owner: "job" });
+const descendants = new DescendantsReader();
+const encodedDescendants = new Writer(32);
+
+type Descendants = Pick<DescendantsReader, "costNanos" | "undecidedHolds">;
+
+export function descendantsOf(s: State, row: number): Descendants {
+  const { costNanos = 0, undecidedHolds = 0 } = oldestOwnedRecord(s, descendantsTable, row)?.read(descendants) ?? {};
+  return { costNanos, undecidedHolds };
+}
+
+/** Adds to one of the totals that a job keeps of its descendants. */
+export function countDescendants(s: State, row: number, total: keyof Descendants, added: number): void {
+  const totals = descendantsOf(s, row);
+  totals[total] = Math.max(0, totals[total] + added);
+  encodeDescendants(encodedDescendants.reset(), totals);
+  const record = oldestOwnedRecord(s, descendantsTable, row);
+  if (record === undefined) addOwnedRecord(s, descendantsTable, row, encodedDescendants.view());
+  else record.bytes = encodedDescendants.view();
+}
+
+/** Returns the cost that counts towards a job's `max_cost_usd`, in billionths of a dollar. */
+export function agentCostOf(s: State, row: number): number {
+  return readDocument(s, row).agentCostNanos + descendantsOf(s, row).costNanos;
+}
+
+/** Returns the rows of a job's unfinished ancestors, outermost first. */
+export function ancestorsOf(s: State, row: number): number[] {
+  const { namespace } = s.queueOfJob(row);
+  return lineageOf(s, row)
+    .ancestors.map((seq) => liveJobRow(s, seq))
+    .filter((one) => one !== -1 && isVisible(s, one) && s.queueOfJob(one).namespace === namespace);
+}
+
+/** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */
+export function maxCostOf(s: State, row: number): number {
+  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
+  const own = nanosOf(agent.read(buf, agentStart, agentEnd).maxCostUsd);
+  const inherited = lineageOf(s, row).maxCostNanos;
+  return Math.min(own, inherited) || own || inherited;
+}
+
+/** What one job passes on to the children that it adds in one request. */
+export class Inheritance {
+  readonly parentId: string;
+  private readonly priority: Uint8Array;
+  private readonly group: Uint8Array;
+  private readonly tagsJson: Uint8Array;
+  private readonly tags: Map<string, TagField>;
+  private readonly lineage: Lineage;
+  private readonly encodedLineage: Uint8Array;
+  private readonly namespace: number;
+
+  constructor(
+    private readonly s: State,
+    row: number,
+  ) {
+    const r = s.readRequest(row, request);
+    const { groupStart, groupEnd } = flow.read(r.buf, r.flowStart, r.flowEnd);
+    this.parentId = s.jobId(row);
+    this.priority = r.buf.slice(r.priorityStart, r.priorityEnd);
+    this.group = r.buf.slice(groupStart, groupEnd);
+    this.tagsJson = r.buf.slice(r.tagsJsonStart, r.tagsJsonEnd);
+    this.tags = tagFields(s, this.tagsJson) ?? new Map();
+    const { name, namespace } = s.queueOfJob(row);
+    const { queues, tags } = lineageOf(s, row);
+    this.namespace = namespace;
+    this.lineage = create(LineageSchema, {
+      ancestors: bounded([...ancestorsOf(s, row), row].map((one) => s.jobs.seq(one))),
+      queues: bounded([...queues, name]),
+      tags,
+      maxCostNanos: maxCostOf(s, row),
+    });
+    this.encodedLineage = encode(LineageSchema, this.lineage);
+  }
+
+  /** Returns an error if this many children would inherit more than a request may contain. */
+  sizeRefusal(children: number, field: string): Refusal | undefined {
+    const max = Math.floor(limits.messageBytesMax / (this.tagsJson.length + this.encodedLineage.length));
+    if (children <= max) return undefined;
+    const message = `Each child inherits the job's tags, which are too large for ${children} children at once. Add at most ${max} children at a time, or use smaller tags.`;
+    return refuse("TOO_LARGE", message, { field });
+  }
+
+  /** Writes the fields of a child's `EnqueueRequest` with what it inherits, or returns why its tags cannot be merged. */
+  putChild(w: Writer, job: Uint8Array): string | undefined {
+    const r = request.read(job);
+    const ownTags = job.subarray(r.tagsJsonStart, r.tagsJsonEnd);
+    const ownFlow = job.subarray(r.flowStart, r.flowEnd);
+    let child = job;
+    if (this.tags.size > 0) {
+      const tags = ownTags.length === 0 ? this.tagsJson : this.withOwnTags(ownTags);
+      if (tags === undefined) return "the child's tags are added to its parent's, so they must be a JSON object.";
+      if (tags.length > limits.tagsBytesMax)
+        return `together with its parent's tags, the child's tags exceed ${limits.tagsBytesMax} bytes. Use smaller tags.`;
+      child = replaceField(child, EnqueueRequestTag.tagsJson, tags);
+    }
+    if (this.group.length > 0 && flow.read(ownFlow).groupEnd === flow.groupStart)
+      child = replaceField(child, EnqueueRequestTag.flow, replaceField(ownFlow, FlowTag.group, this.group));
+    putRaw(w, child, 0, child.length);
+    if (this.priority.length > 0 && r.priorityEnd === r.priorityStart)
+      putBytes(w, EnqueueRequestTag.priority, this.priority);
+    putText(w, EnqueueRequestTag.parentId, this.parentId);
+    return undefined;
+  }
+
+  private withOwnTags(json: Uint8Array): Uint8Array | undefined {
+    const own = tagFields(this.s, json);
+    return (
+      own && encodeUtf8(`{${Array.from(new Map([...this.tags, ...own]).values(), ({ source }) => source).join()}}`)
+    );
+  }
+
+  /** Gives a child that has just been added its lineage. */
+  adopt(child: number): void {
+    const { s, lineage } = this;
+    if (s.queueOfJob(child).namespace !== this.namespace) return;
+    const replaced = this.replacedTags(child);
+    const tags = bounded([...lineage.tags, ...replaced]);
+    updateFacts(s, child, {
+      lineage: replaced.length === 0 ? this.encodedLineage : encode(LineageSchema, { ...lineage, tags }),
+    });
+  }
+
+  /** Returns the parent's tags for which a child has another value, in both forms that a budget's target can have. */
+  private replacedTags(child: number): string[] {
+    const r = this.s.readRequest(child, request);
+    const json = r.buf.subarray(r.tagsJsonStart, r.tagsJsonEnd);
+    if (this.tags.size === 0 || Buffer.compare(json, this.tagsJson) === 0) return [];
+    const own = tagFields(this.s, json);
+    return [...this.tags]
+      .filter(([key, { value }]) => typeof value === "string" && own?.get(key)?.value !== value)
+      .flatMap(([key, { value }]) => [`${key}:${value}`, `${key}=${value}`])
+      .filter((target) => target.length <= targetCharsMax);
+  }
+}
+
+function bounded<T>(list: T[]): T[] {
+  return [...new Set(list)].filter((_, i, all) => i < keptAtEachEnd || i >= all.length - keptAtEachEnd);
+}

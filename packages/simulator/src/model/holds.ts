@@ -1,0 +1,152 @@
+// Holds in the model, and the decisions that people make about them.
+
+import { stillOverBudget } from "./budgets.js";
+import type { CommandOf, Outcome } from "./command.js";
+import { withAncestors } from "./inheritance.js";
+import { joinLimits, unknownLimit } from "./limits.js";
+import type { Handlers, Job, State } from "./state.js";
+import { findStep, finishStep, isLate, isOpenQuestion, reviseSteps, rewindSteps, type Step } from "./steps.js";
+import { ended } from "./workflows.js";
+
+export interface Hold {
+  id: string;
+  /** A `HoldKind` in lower case. */
+  kind: string;
+  reason: string;
+  step?: string;
+  nanos?: number;
+  /** The limits that the amount of a reservation exceeded. */
+  limits?: string[];
+}
+
+export const decisionCommands: Handlers = { approve: decide, reject: decide, revise: decide };
+
+export const isQuestion = ({ kind }: Hold): boolean => kind === "question";
+export const isBudgetHold = ({ kind }: Hold): boolean => ["budget", "job_budget", "reservation"].includes(kind);
+export const needsDecision = ({ kind }: Hold): boolean =>
+  ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected", "descendant"].includes(kind);
+
+export function newHoldId(state: State, job: Job): string {
+  const id = `hold_${state.nowMs.toString(36)}_${job.seq.toString(36)}_${(job.holdIds.length + 1).toString(36)}`;
+  job.holdIds.push(id);
+  return id;
+}
+
+export function questionHold({ holdId, question, name }: Step): Hold {
+  return { id: holdId, kind: "question", reason: question, step: name };
+}
+
+export function hold(state: State, job: Job, content: Omit<Hold, "id">): void {
+  state.leaveLine(job);
+  state.endLease(job);
+  job.state = "held";
+  job.holds.unshift({ ...content, id: newHoldId(state, job) });
+  job.takesMerges = false;
+  job.reservesFirst ||= content.kind === "reservation";
+  if (isBudgetHold(job.holds[0])) state.budgetHeld.push(job);
+  for (const ancestor of withAncestors(state, job).slice(0, -1)) {
+    if (needsDecision(job.holds[0])) ancestor.undecidedHolds++;
+    ancestor.limitsDescendants ||= content.kind === "job_budget" || content.kind === "reservation";
+  }
+}
+
+function removeHold(state: State, job: Job, over: Hold): void {
+  job.holds = job.holds.filter((one) => one !== over);
+  for (const ancestor of withAncestors(state, job).slice(0, -1))
+    if (needsDecision(over) && ancestor.undecidedHolds > 0) ancestor.undecidedHolds--;
+}
+
+/** Ends one hold. A job without other holds goes on waiting for its steps or its time, or becomes pending. */
+export function endHold(state: State, job: Job, over: Hold): void {
+  removeHold(state, job, over);
+  if (isBudgetHold(over)) state.stopReviewing(job);
+  if (job.holds.length > 0) return;
+  if (job.suspension) job.state = "scheduled";
+  else if ((job.dueMs ?? 0) <= state.nowMs) state.makePending(job);
+  else job.state = job.failedMs === undefined ? "scheduled" : "retrying";
+}
+
+/** Holds a retried job again for what was not settled when it finished. */
+export function restoreHolds(state: State, job: Job): void {
+  for (const earlier of job.holds.splice(0).reverse())
+    if (needsDecision(earlier) || (isBudgetHold(earlier) && stillOverBudget(state, job, earlier)))
+      hold(state, job, earlier);
+  if (job.undecidedHolds > 0 && !job.holds.some(({ kind }) => kind === "descendant"))
+    hold(state, job, { kind: "descendant", reason: "the job may repeat a child job that was held or rejected" });
+  job.undecidedHolds = 0;
+}
+
+const refused = (reason: string, message?: string): Outcome => ({
+  kind: "refused",
+  code: reason === "NOT_FOUND" ? "not_found" : "failed_precondition",
+  reason,
+  message,
+});
+
+function decide(state: State, command: CommandOf<"approve" | "reject" | "revise">): Outcome {
+  const { verb, jobId, holdId, note = "" } = command;
+  const job = state.jobs.get(jobId);
+  const cannotBe = `job "${jobId}" not found or cannot be ${verb === "approve" ? "approved" : "rejected"} from current state`;
+  if (!job) return refused("NOT_FOUND", verb === "revise" ? `job "${jobId}" not found` : cannotBe);
+  if (!holdId && job.state !== "held") return refused("WRONG_STATE", verb === "revise" ? undefined : cannotBe);
+  const open = ended(job) ? [] : [...job.holds, ...job.steps.filter(isOpenQuestion).map(questionHold)];
+  const decided = holdId ? open.find(({ id }) => id === holdId) : open[0];
+  if (!decided) return refused("STALE_HOLD");
+  if (isQuestion(decided)) {
+    const step = findStep(job, decided.step!)!;
+    if (!holdId || verb === "revise") return refused("WRONG_STATE");
+    if (isLate(state, step)) return refused("STALE_HOLD");
+    finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
+  } else if (verb === "reject") reject(state, job, decided, note);
+  else {
+    const refusal =
+      command.verb === "revise" ? revise(state, job, decided, command) : approve(state, job, decided, holdId);
+    if (refusal) return refusal;
+  }
+  return { kind: "done", status: job.state };
+}
+
+function approve(state: State, job: Job, decided: Hold, holdId: string | undefined): Outcome | undefined {
+  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
+  if (unknown) return unknown;
+  if (decided.kind === "reservation") {
+    if (!holdId) return refused("WRONG_STATE");
+    job.approved = decided;
+  } else if (isBudgetHold(decided)) job.overruled = true;
+  if (decided.kind === "failed_sequence") job.attempt = job.attemptsBefore = 0;
+  return release(state, job, decided);
+}
+
+function release(state: State, job: Job, decided: Hold): undefined {
+  if (decided.kind === "unknown_limit" && job.uses.length === 0) joinLimits(state, job);
+  if (decided.kind === "failed_sequence") rewindSteps(job, {});
+  endHold(state, job, decided);
+}
+
+function reject(state: State, job: Job, decided: Hold, note: string): void {
+  if (decided.kind !== "rejected") {
+    removeHold(state, job, decided);
+    const reason = `a reviewer has rejected the job${decided.reason && ` (${decided.reason})`}`;
+    hold(state, job, { kind: "rejected", reason });
+  }
+  if (note) job.note = note;
+  state.die(job, "job rejected");
+}
+
+/** Sends a held job back with another payload, another checkpoint or a note. */
+function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revise">): Outcome | undefined {
+  const { payload, checkpoint, note, fromStep } = command;
+  if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
+  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
+  if (unknown) return unknown;
+  if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
+  if (payload) job.payload = payload;
+  if (checkpoint) job.checkpoint = checkpoint;
+  job.note = note;
+  job.revisions++;
+  job.attemptsBefore = job.attempt;
+  job.approved = undefined;
+  reviseSteps(state, job, command);
+  for (const other of job.holds) if (other !== decided && !isQuestion(other)) other.id = newHoldId(state, job);
+  return release(state, job, decided);
+}

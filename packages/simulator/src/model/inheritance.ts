@@ -1,0 +1,55 @@
+// What a child gets from its parent in the model. Random programs stay far below the length at which a lineage is cut.
+
+import { addJob } from "./add.js";
+import { maxCostOf, tagTargets } from "./budgets.js";
+import type { NewJob } from "./command.js";
+import type { Job, State } from "./state.js";
+import { ended, namespaceOf } from "./workflows.js";
+
+/** The ancestors of a child, and the queues, tags and maximum cost that they had when they added their children. */
+export interface Lineage {
+  ancestors: Job[];
+  queues: string[];
+  tags: string[];
+  maxCostNanos: number;
+}
+
+const isChildOf = (parent: Job, { parentId }: NewJob): boolean => !parentId || parentId === parent.id;
+const hasTags = ({ tags }: Job): boolean => tags.startsWith("{") && tags !== "{}";
+
+/** Reports whether a child's tags cannot be added to its parent's. */
+export function hasBadTags(parent: Job, child: NewJob): boolean {
+  return isChildOf(parent, child) && hasTags(parent) && child.tags?.startsWith("[") === true;
+}
+
+export function withInheritance(parent: Job, child: NewJob): NewJob {
+  if (!isChildOf(parent, child)) return child;
+  const group = child.flow?.group || parent.flow?.group;
+  const merged = () => JSON.stringify({ ...JSON.parse(parent.tags), ...JSON.parse(child.tags || "{}") });
+  return {
+    ...child,
+    parentId: parent.id,
+    priority: child.priority || (["critical", "high", "normal"][parent.priority] ?? `${parent.priority}`),
+    tags: hasTags(parent) ? merged() : child.tags,
+    flow: group ? { limits: [], ...child.flow, group } : child.flow,
+  };
+}
+
+export function addChild(state: State, parent: Job, child: NewJob): ReturnType<typeof addJob> {
+  const added = addJob(state, withInheritance(parent, child));
+  if (isChildOf(parent, child) && (added.status === "pending" || added.status === "scheduled"))
+    state.jobs.get(added.jobId)!.lineage = {
+      ancestors: withAncestors(state, parent),
+      queues: [...(parent.lineage?.queues ?? []), parent.queue],
+      tags: [...(parent.lineage?.tags ?? []), ...tagTargets(parent)],
+      maxCostNanos: maxCostOf(parent),
+    };
+  return added;
+}
+
+/** Returns a job's unfinished ancestors, outermost first, and then the job itself. */
+export function withAncestors(state: State, job: Job): Job[] {
+  const counts = (one: Job): boolean =>
+    state.jobs.has(one.id) && !ended(one) && namespaceOf(one.queue) === namespaceOf(job.queue);
+  return [...(job.lineage?.ancestors ?? []).filter(counts), job];
+}
