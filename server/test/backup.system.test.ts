@@ -229,7 +229,7 @@ it("a hostile archive changes nothing", async () => {
   await source.stop();
 });
 
-it("Corvo's JSON: all jobs, with and without documents; every one comes back as a new pending job", async () => {
+it("Corvo's JSON: all jobs, with and without documents; every one comes back as a new job, which is pending unless it was held", async () => {
   const source = await serve(withoutSearch);
   const ids = await fill(source);
   const { json } = await source.rest.get("admin/backup?format=json");
@@ -258,10 +258,10 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
     warnings: expect.arrayContaining(warnings),
   });
   const queues = (await target.rest.get("queues")).json;
-  expect(queues.map((queue: { name: string; pending: number }) => [queue.name, queue.pending])).toEqual([
-    ["mail", 4],
-    ["slow", 1],
-    ["work", 3],
+  expect(queues.map((queue: Record<string, unknown>) => [queue.name, queue.pending, queue.held])).toEqual([
+    ["mail", 4, 0],
+    ["slow", 1, 0],
+    ["work", 2, 1],
   ]);
   expect((await target.rest.post("admin/restore", { jobs: [{ queue: "a" }, {}] })).json).toMatchObject({
     error: "queue is required for each job",

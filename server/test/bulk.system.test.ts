@@ -52,6 +52,7 @@ describe("POST /jobs/bulk with ids", () => {
     expect(await bulk("reject", [ids[0]])).toEqual([1, undefined]);
     expect(await bulk("approve", ids)).toEqual([2, { wrong_state: 2 }]);
     expect(await bulk("requeue", ids)).toEqual([1, { wrong_state: 3 }]);
+    expect(await bulk("approve", ids)).toEqual([1, { wrong_state: 3 }]); // The rejected job was held again.
     expect(await bulk("cancel", [...ids, absent])).toEqual([4, { not_found: 1 }]);
     expect(await bulk("move", ids, { move_to_queue: "nine.b" })).toEqual([4, undefined]);
     expect(await states("nine.b")).toEqual({ cancelled: 4 });
@@ -115,7 +116,7 @@ describe("POST /jobs/bulk with ids", () => {
     }
     for (const id of ids) expect((await rest.job(id)).waiting_for).toBeUndefined();
     // Dead without ever having run: requeue returns the same error.
-    for (const action of ["hold", "reject", "requeue"])
+    for (const action of ["hold", "reject", "requeue", "approve"])
       expect((await rest.post("jobs/bulk", { action, job_ids: ids })).json.affected).toBe(2);
     expect(
       (await rest.post("fetch/batch", { queues: ["behind"], worker_id: "w", timeout: 60, count: 5 })).json.jobs.length,

@@ -63,7 +63,8 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     });
     expect(codes(await explain(second))).toEqual(["ready"]);
     await server.rest.post(`jobs/${second}/hold`);
-    expect((await explain(second)).reasons[0]).toMatchObject({ code: "held", remedy: `corvo approve ${second}` });
+    const remedy = `corvo approve ${second} --hold-id ${(await server.rest.job(second)).holds[0].id}`;
+    expect((await explain(second)).reasons[0]).toMatchObject({ code: "held", remedy });
     await server.rest.post(`jobs/${second}/reject`);
     expect(await explain(second)).toMatchObject({
       state: "dead",

@@ -42,7 +42,7 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
   ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
   ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
-  ...{ completedMs: "history", failedMs: "history", cancelledMs: "history", failures: "history", heldMs: "history" },
+  ...{ completedMs: "history", failedMs: "history", cancelledMs: "history", failures: "history", holds: "history" },
   ...{ failuresTotal: "history", holdReason: "history", revisionNote: "history", revisions: "history" },
   ...{ releases: "history", releaseReason: "history", costUsd: "history", endedIndex: "history" },
   ...{ scheduleId: "history", scheduleSlotMs: "history", artifacts: "history", request: "related" },
@@ -154,7 +154,7 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
   expect(json.warnings).toEqual(
     [
       "jobs[0]: skipped because the job has expired",
-      "jobs[1]: was held for approval",
+      "jobs[1]: was held or rejected, so it was imported as held and needs an approval",
       "jobs[1]: earlier attempts",
       "jobs[1]: imported without its batch",
       "jobs[1]: the agent's iteration count",

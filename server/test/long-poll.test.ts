@@ -72,7 +72,7 @@ describe("a fetch that waits", () => {
     for (const [what, happens] of wake) {
       const id = await rest.add(what === "move" ? "elsewhere" : what === "retry" ? "elsewhere" : "events");
       if (what === "retry") await rest.post(`jobs/${id}/move`, { queue: "events" });
-      if (what === "retry") await rest.post(`jobs/${id}/hold`).then(() => rest.post(`jobs/${id}/reject`));
+      if (what === "retry") await rest.post(`jobs/${id}/cancel`);
       else await rest.post(`jobs/${id}/hold`);
       const waiting = rest.post("fetch", { queues: ["events"], timeout: 30 });
       await server.whenFetchesWait();

@@ -105,6 +105,7 @@ describe.each(protocols)("every unary method over %s", (protocol) => {
     expect((await job.holdJob({ jobId })).status).toBe("held");
     expect((await job.rejectJob({ jobId })).status).toBe("dead");
     expect((await job.retryJob({ jobId })).status).toBe("retried");
+    expect((await job.approveJob({ jobId })).status).toBe("pending"); // A rejected job is held again.
     expect((await job.cancelJob({ jobId })).status).toBe("cancelled");
     expect((await job.getJob({ jobId })).job).toMatchObject({ state: JobState.CANCELLED, queue: `${q}-moved` });
     expect((await job.deleteJob({ jobId })).status).toBe("deleted");

@@ -120,17 +120,18 @@ describe.each(layouts)("$name", (layout) => {
     }
   });
 
-  it("shows questions in searches, and answers them one at a time or in bulk", async () => {
+  it("shows questions in searches, and answers them by their IDs", async () => {
     const job = await start("review");
     const steps = ["first", "second", "third"].map((name) => ({ name, wait: { question: `${name}?` } }));
     await write([{ ...job, steps, suspend: { steps: ["first", "second", "third"], count: 3 } }]);
     await server.idle();
     const { jobs } = (await rest.post("jobs/search", { queue: "review", state: ["held"] })).json;
     expect(jobs).toMatchObject([{ hold_reason: "first?", held_at: expect.any(String) }]);
-    await rest.post(`jobs/${job.job_id}/approve`, { step: "third", note: "fine" });
-    await rest.post("jobs/bulk", { action: "reject", job_ids: [job.job_id], note: "too dear" });
-    await rest.post("jobs/bulk", { action: "approve", filter: { queue: "review" }, async: true });
-    await server.idle();
+    const [first, second, third] = (await stepsOf(job.job_id)).steps.map((step: { hold_id: string }) => step.hold_id);
+    expect(jobs[0].holds).toMatchObject([{ id: first, kind: "question", step: "first" }]);
+    await rest.post(`jobs/${job.job_id}/approve`, { hold_id: third, note: "fine" });
+    await rest.post(`jobs/${job.job_id}/reject`, { hold_id: first, note: "too dear" });
+    await rest.post(`jobs/${job.job_id}/approve`, { hold_id: second });
     const answers = (await stepsOf(job.job_id)).steps as Record<string, unknown>[];
     expect(answers.map(({ name, approved = false, actor, note = "" }) => [name, approved, actor, note])).toEqual([
       ["third", true, "alice", "fine"],

@@ -161,10 +161,10 @@ test("the single sign-on settings can be sent back with their update time, as in
 });
 
 test.each([
-  ["approve", "ApproveJob", "step", "hold"],
-  ["reject", "RejectJob", "step", "hold"],
+  ["approve", "ApproveJob", "hold_id", "hold"],
+  ["reject", "RejectJob", "hold_id", "hold"],
   ["retry", "RetryJob", "from_step", "cancel"],
-])("%s with an empty name of a step does not apply to the whole job", async (route, method, field, preparation) => {
+])("%s with an empty hold ID or step does not apply to the whole job", async (route, method, field, preparation) => {
   const id = await rest.add("steps");
   await rest.post(`jobs/${id}/${preparation}`);
   const state = await stateOf(id);

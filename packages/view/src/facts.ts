@@ -82,8 +82,8 @@ export interface DocumentFacts {
   readonly cause: string | null;
   /** The error messages, the last one first. */
   readonly errors: string | null;
-  /** Why the job is held. */
-  readonly hold: string | null;
+  /** The job's holds, as an encoded `HoldList`. */
+  readonly hold: Buffer | null;
   /** The reported cost in US dollars. */
   readonly cost: number | null;
   /** Progress of an agent job. */
@@ -92,7 +92,7 @@ export interface DocumentFacts {
 
 export function factsOfDocument(bytes: Buffer, start: number, end: number, queue: string): DocumentFacts {
   const d = document.read(bytes, start, end);
-  const hold = textOrNull(bytes, d.holdReasonStart, d.holdReasonEnd);
+  const hold = d.holdsEnd === d.holdsStart ? null : Buffer.from(bytes.subarray(d.holdsStart, d.holdsEnd));
   const cost = d.costNanos === 0 ? null : d.costNanos / 1e9;
   const agent = { iteration: d.iteration, totalCostUsd: d.agentCostNanos / 1e9 };
   if (d.failuresCount === 0) {

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 13;
+export const schemaVersion = 14;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -46,7 +46,7 @@ CREATE TABLE jobs(
   tags TEXT,
   cause TEXT,
   errors TEXT,
-  hold TEXT,
+  hold BLOB,
   cost REAL
 );
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;

@@ -1,6 +1,8 @@
 // Converts a row of the search index to the job summary that lists and search results show.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { firstLine, formatJobId } from "@corvo/protocol";
 import { agentFacts } from "./agent.js";
@@ -35,7 +37,7 @@ export interface SummaryRow {
   cause: string | null;
   /** The start of the last error. */
   error: string | null;
-  hold: string | null;
+  hold: Uint8Array | null;
   cost: number | null;
 }
 
@@ -63,7 +65,7 @@ export function summaryOf(row: SummaryRow, queue: string, payloadJson: string) {
     failedAt: timestamp(row.failed),
     errorGroup: row.cause ?? "",
     lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
-    holdReason: row.state === JobState.HELD ? (row.hold ?? "") : "",
+    ...holdFacts(row),
     costUsd: row.cost ?? 0,
     agent: row.agent === null ? undefined : agentFacts(row.agent),
     flow: row.flow === null ? undefined : flowMessage(row.flow),
@@ -74,4 +76,9 @@ function timestamp(ms: number | null): Timestamp | undefined {
   if (ms === null) return undefined;
   const seconds = Math.floor(ms / 1000);
   return { $typeName: "google.protobuf.Timestamp", seconds: BigInt(seconds), nanos: (ms - seconds * 1000) * 1_000_000 };
+}
+
+function holdFacts({ state, hold }: SummaryRow) {
+  const holds = state === JobState.HELD && hold !== null ? fromBinary(HoldListSchema, hold).holds : [];
+  return { holds, holdReason: holds[0]?.reason ?? "", heldAt: holds[0]?.createdAt };
 }

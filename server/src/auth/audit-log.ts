@@ -30,8 +30,7 @@ export class AuditLog {
     call: Pick<Call, "method" | "rest">,
     status: number,
     startedMs: number,
-    subject = "",
-    note = "",
+    { subject = "", note = "", decision = "" } = {},
   ): Promise<void> {
     const { rest } = call;
     const url = rest === undefined ? methodPath(call.method) : rest.url;
@@ -48,6 +47,7 @@ export class AuditLog {
       query: query < 0 ? "" : withoutKeyIn(url.slice(query + 1, query + 1 + textMax)),
       subject: subject.slice(0, textMax),
       note: note.slice(0, textMax),
+      decision,
     });
     const command = {
       verb: Verb.AUDIT,

@@ -159,6 +159,7 @@ function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosi
     chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),
     unmet_dependencies: unmetDependencies(job, reads),
     sequence_position: reads.sequencePosition(job),
+    hold_reason: job.holds[0] && (job.holds[0].reason || "the job was held when it was exported"),
     step_count: job.stepCount || undefined,
     ...copiedOptionsToJson(job.request),
     agent: job.agent && {

@@ -14,6 +14,8 @@ const stepFields = new Set(["queue", "payload", "options"]);
 const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeout", "iteration"]);
 /** The longest option is a callback URL in which every character is escaped. */
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
+/** This is enough for the longest question, even if every character is escaped. */
+const holdReasonBytesMax = 32 * 1024;
 /** Stands for a new ID while the jobs are checked. */
 const idToCome = formatJobId(1, 1);
 
@@ -37,7 +39,9 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    if (job.state === "held") this.warnings.add("held", value.field);
+    // A finished job has a reason if it still needs a decision. Exports of Corvo 0.3 can have the state without one.
+    const importedHold = fields.string("hold_reason", holdReasonBytesMax) || (job.state === "held" ? "held" : "");
+    if (importedHold !== "") this.warnings.add("held", value.field);
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
     if (fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
@@ -48,6 +52,7 @@ export class ImportRequests {
       tagsJson: fields.given("tags")?.document(limits.tagsBytesMax),
       checkpointJson: fields.given("checkpoint")?.document(limits.checkpointBytesMax),
       priority: priorityOf(fields),
+      importedHold,
       // A finished job has given its key up, and must not take it from the one that holds it now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       agent: await this.agentOf(job),
@@ -187,7 +192,7 @@ const texts = {
   steps:
     "skipped because the job has recorded steps, which would run again. Restore a full backup to keep the steps, or remove step_count from the job to run it from the start",
   duplicate: "skipped because another job has the same unique key",
-  held: "was held for approval, but was imported as pending and will run without approval",
+  held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
   agent: "the agent's iteration count and cost were reset to zero",
   idempotency: "idempotency_key was not imported, so enqueuing with the same key creates another job",

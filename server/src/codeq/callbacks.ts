@@ -18,7 +18,8 @@ export async function taskCallback(
 ): Promise<Message | number | undefined> {
   const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
   const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
-  const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
+  // A task's child inherits its tags, but is not a task.
+  const result = job?.parentId === "" && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
   if (waitMs > 0) return waitMs;

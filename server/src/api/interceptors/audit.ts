@@ -1,7 +1,9 @@
 // The interceptor that adds an audit record for each change that an administrator makes.
+
 import { type DescMethod, isMessage } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { BulkRequestSchema, type BulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
@@ -33,9 +35,11 @@ export const audit =
     const hasChanged = watchChanges(call);
     let status = successStatusOf(request.method);
     let isRoutine = false;
+    let decision: string | undefined;
     try {
       const response = await next(request);
       isRoutine = !response.stream && repeatsDeclaration(response.message);
+      decision = decisionIn(request.message, response.message);
       return response;
     } catch (thrown) {
       status = restStatusOf(thrown);
@@ -53,9 +57,18 @@ export const audit =
         validateOnly !== true &&
         !isRoutine
       )
-        await guard.audit.add(principal, place, status, startedMs, subject, note);
+        await guard.audit.add(principal, place, status, startedMs, { subject, note, decision });
     }
   };
+
+/** Says what a request has decided about holds. The events of a bulk action name the hold of each job. */
+function decisionIn(request: unknown, response: unknown): string | undefined {
+  if (!isMessage(request, BulkRequestSchema)) return (response as { decision?: string }).decision;
+  if (request.action !== "approve" && request.action !== "reject") return undefined;
+  const { bulkOperationId, affected } = response as BulkResponse;
+  const jobs = bulkOperationId ? `the jobs of ${bulkOperationId}` : `${affected} ${affected === 1n ? "job" : "jobs"}`;
+  return `${request.action === "approve" ? "approved" : "rejected"} ${jobs}`;
+}
 
 /** Workers declare their schedules several times a minute. Only a declaration that changes one is recorded. */
 function repeatsDeclaration(response: unknown): boolean {

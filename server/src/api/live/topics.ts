@@ -86,7 +86,8 @@ function inbox(deps: LiveDeps): Topic<MarkedJob> {
         .map((job) => [job.id, job]),
     changed({ id }, call) {
       const record = readsOf(deps, call).findLive(parseJobId(id)!);
-      return { heldJobs: record && [jobSummary(record)] };
+      // The job may have been approved since it was listed.
+      return { heldJobs: record?.holds.length ? [jobSummary(record)] : undefined };
     },
     gone: (goneHeldJobIds) => ({ goneHeldJobIds }),
   };

@@ -48,6 +48,7 @@ export function listAuditLogs(
       createdAt: new Date(createdMs).toISOString(),
       subject: row.subject,
       note: row.note,
+      decision: row.decision,
     };
   });
   return { auditLogs, total: BigInt(total), limit, offset };

@@ -174,8 +174,10 @@ async function preview(
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
   const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
-  let eligible = action === "cancel" ? await countCancellableHeldJobs(deps, call, selection) : 0;
-  for (const [, state, count] of selection.groups) if (bulkFits[action].includes(state)) eligible += count;
+  const dependsOnHolds = ["cancel", "hold", "approve", "reject"].includes(action);
+  let eligible = dependsOnHolds ? await countEligibleHeldJobs(deps, call, selection, action) : 0;
+  for (const [, state, count] of selection.groups)
+    if (bulkFits[action].includes(state) && !(dependsOnHolds && state === JobState.held)) eligible += count;
   const nowMs = deps.clock.nowMs();
   setLogIndex(call, selection.index);
   return {
@@ -193,13 +195,18 @@ async function preview(
   };
 }
 
-/** Counts the jobs that `hold_on_failure` holds. The search index does not know why a job is held, but the engine does. */
-async function countCancellableHeldJobs(deps: BulkContext, call: Call, { seqs, states }: Selection): Promise<number> {
+/** Counts the held jobs whose holds allow an action. */
+async function countEligibleHeldJobs(
+  deps: BulkContext,
+  call: Call,
+  { seqs, states }: Selection,
+  action: string,
+): Promise<number> {
   const reads = readsOf(deps, call);
   const turn = new Turn(principalOf(call));
   let count = 0;
   for (let i = 0; i < seqs.length; i++) {
-    if (states[i] === JobState.held && reads.mayCancelHeldJob(seqs[i])) count++;
+    if (states[i] === JobState.held && reads.holdsAllow(seqs[i], action)) count++;
     if (i % bulkBlockJobs === 0) await turn.end();
   }
   return count;

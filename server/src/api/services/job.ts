@@ -75,14 +75,14 @@ const flowOption = shownOptions.filter(({ name }) => name === "flow");
 /** Returns a job in the short form that searches use. */
 export function jobSummary(record: JobRecord): JobSummary {
   const lastError = record.failures.at(-1)?.error;
-  const isHeld = record.state === JobState.HELD;
+  const holds = record.state === JobState.HELD ? record.holds : [];
   // Spreading the record would read a checkpoint and a result that the summary does not have.
   const summary = Object.assign(Object.create(record) as JobRecord, {
     payloadJson: listedPayload(record),
     errorGroup: lastError === undefined ? "" : errorCause(record.queue, errorWords(lastError)),
     lastError: firstLine((lastError ?? "").slice(0, lastErrorCharsMax)),
-    holdReason: isHeld ? record.holdReason : "",
-    heldMs: isHeld ? record.heldMs : 0,
+    holds,
+    heldAt: holds[0]?.createdAt,
     agent: record.agent && { ...record.agent, iterationTimeout: "" },
     flow: readOptions(record.request, flowOption).flow,
     why: undefined,

@@ -108,16 +108,11 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   return response;
 }
 
-/**
- * Adds when leases expire and since when jobs are held. The search index omits leases because heartbeats keep changing
- * them.
- */
+/** Adds when leases expire. The search index omits them because heartbeats keep changing them. */
 function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
-    const id = job.state === JobState.ACTIVE || job.state === JobState.HELD ? parseJobId(job.id) : undefined;
-    if (id === undefined) continue;
-    if (job.state === JobState.ACTIVE) job.leaseExpiresAt = timestamp(engine.leaseOfLive(id)?.leaseExpiresMs ?? 0);
-    else job.heldAt = timestamp(engine.heldSinceMs(id));
+    const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;
+    if (id !== undefined) job.leaseExpiresAt = timestamp(engine.leaseOfLive(id)?.leaseExpiresMs ?? 0);
   }
   return page;
 }

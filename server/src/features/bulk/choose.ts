@@ -1,3 +1,4 @@
+import { JobState } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
 import { bulkActions } from "@corvo/protocol";
@@ -26,7 +27,15 @@ export function whoSeesThis(call: Call): string {
   return who === undefined || who.seesAll ? "" : JSON.stringify([who.namespace, who.identity.queueScope]);
 }
 
+/** Selects the jobs of a bulk action. A decision applies only to the holds that they had at the preview, or else now. */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
+  if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
+  const { lastFence: fence, appliedIndex: index } = deps.replica.engine;
+  const chosen = await chooseJobs(deps, call, { ...request, unchanged: true });
+  return { states: new Uint8Array(chosen.seqs.length).fill(JobState.held), since: { fence, index }, ...chosen };
+}
+
+async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
   if (request.jobIds.length > bulkJobsMax)
     throw rejected("TOO_LARGE", `job_ids has more than ${bulkJobsMax} jobs. Split the IDs into several requests.`, {
       field: "job_ids",

@@ -1,0 +1,88 @@
+// Holds where they meet the rest of the server: roles, bulk actions, the audit log, events, exports and erasure.
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "./harness.js";
+import type { Rest } from "./rest.js";
+
+let server: TestServer;
+let rest: Rest;
+let app: Rest;
+
+beforeAll(async () => {
+  server = await serve({ "admin-password": "open sesame" });
+  rest = server.rest.with({ "x-api-key": "open sesame" });
+  app = server.rest.with({ "x-api-key": (await rest.post("auth/keys", { name: "shop", role: "app" })).json.api_key });
+});
+
+/** Starts a job, sends one update of its steps, and returns its ID. */
+async function jobWith(queue: string, update: object, options = {}): Promise<string> {
+  await rest.add(queue, options);
+  const { job_id, fence } = await rest.take(queue);
+  const { json } = await rest.post("steps", { updates: [{ job_id, fence, ...update }] });
+  expect(json.results[0].error).toBeUndefined();
+  return job_id;
+}
+
+const asking = { steps: [{ name: "refund", wait: { question: "Refund Ada $5?" } }], suspend: { steps: ["refund"] } };
+
+it("does not let an application run a rejected job, and neither does an import", async () => {
+  const id = await app.add("rejected");
+  await rest.post(`jobs/${id}/hold`);
+  await rest.post(`jobs/${id}/reject`);
+  const exported = await rest.get("admin/backup?format=json");
+  expect((await rest.post("admin/restore", exported.json)).json).toMatchObject({ restored_jobs: 1 });
+  expect((await app.post(`jobs/${id}/retry`)).status).toBe(200);
+
+  await server.idle();
+  const { jobs } = (await rest.post("jobs/search", { queue: "rejected" })).json;
+  expect(jobs).toMatchObject(["imported", "rejected"].map((kind) => ({ state: "held", holds: [{ kind }] })));
+  expect((await app.post(`jobs/${id}/approve`, { hold_id: jobs[1].holds[0].id })).status).toBe(403);
+});
+
+it("answers no question and grants no reservation in bulk", async () => {
+  await rest.post("budgets", { scope: "queue", target: "bulk", daily_usd: 5 });
+  const question = await jobWith("bulk", asking);
+  const reservation = await jobWith("bulk", { steps: [{ name: "draft", reserve_usd: 6 }] });
+  const request = { action: "approve", filter: { queue: "bulk" } };
+  expect((await rest.post("jobs/bulk/preview", request)).json).toMatchObject({ count: 2, eligible: 0 });
+  expect((await rest.post("jobs/bulk", request)).json).toMatchObject({ affected: 0, skipped: { wrong_state: 2 } });
+  expect((await rest.post("jobs/bulk", { action: "reject", job_ids: [question] })).json.affected).toBe(0);
+
+  const [{ id }] = (await rest.job(reservation)).holds;
+  expect((await rest.post(`jobs/${reservation}/approve`, { hold_id: id })).json).toEqual({ status: "pending" });
+  expect((await rest.get(`audit-logs?subject=${reservation}`)).json.audit_logs).toMatchObject([
+    { decision: `approved ${id} (kind reservation, step "draft", $6)` },
+  ]);
+});
+
+it("skips a job that has got another hold since the preview of a bulk approval", async () => {
+  const job_ids = [await rest.add("preview"), await rest.add("preview")];
+  await rest.post("jobs/bulk", { action: "hold", job_ids });
+  const { token } = (await rest.post("jobs/bulk/preview", { action: "approve", filter: { queue: "preview" } })).json;
+  await rest.post(`jobs/${job_ids[0]}/reject`);
+  await app.post(`jobs/${job_ids[0]}/retry`);
+  expect((await rest.post("jobs/bulk", { action: "approve", token })).json.affected).toBe(1);
+  expect((await rest.job(job_ids[0])).state).toBe("held");
+});
+
+it("keeps a question out of the events and the audit log, which outlive its job", async () => {
+  const id = await jobWith("private", asking);
+  const hold_id = (await rest.job(id)).holds[0].id;
+  await rest.post(`jobs/${id}/approve`, { hold_id });
+  expect((await rest.post(`jobs/${id}/approve`, { hold_id })).json).toMatchObject({ reason: "STALE_HOLD" });
+  for (const { text } of [await rest.get(`cluster/events?job_ids=${id}`), await rest.get("audit-logs")]) {
+    expect(text).toContain(hold_id);
+    expect(text).not.toContain("Ada");
+  }
+});
+
+it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a child has replaced", async () => {
+  await rest.post("budgets", { scope: "tag", target: "kind:order", daily_usd: 5 });
+  const steps = [{ name: "ship", call: { job: { queue: "child", tags: { kind: "parcel" } }, detached: true } }];
+  await jobWith("parent", { steps }, { tags: { customer: "c42", kind: "order" } });
+  const { job_id, fence, tags } = await rest.take("child");
+  expect(tags).toEqual({ customer: "c42", kind: "parcel" });
+  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "llm", reserve_usd: 100 }] }] });
+  expect(await rest.job(job_id)).toMatchObject({ holds: [{ kind: "reservation", amount_usd: 100 }] });
+  const { json } = await rest.post("jobs/bulk", { action: "delete", filter: { tags: { customer: "c42" } } });
+  expect(json.affected).toBe(2);
+});
