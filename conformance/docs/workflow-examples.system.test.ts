@@ -79,7 +79,9 @@ test("the agent's page shows each reply once, waits for approval, and stays with
   if (proving) await killWorkerAndLeader();
   await page.getByText("Waiting for approval").waitFor();
   if (proving) await killWorkerAndLeader();
-  await corvo.approve(id);
+  const [question] = (await corvo.job(id)).holds;
+  expect(question.reason).toBe("Refund $40.00 for order 1042?");
+  await corvo.approve(id, { holdId: question.id });
   await page.getByText("Done").waitFor();
 
   expect(await page.locator("#replies p").allTextContents()).toEqual([

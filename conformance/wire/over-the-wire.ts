@@ -124,7 +124,7 @@ function withoutRest(command: Command): Command {
 class LivePast implements Past {
   readonly seen: string[] = [];
   readonly sent: Command[] = [];
-  private readonly jobs = new Map<string, JobRecord>();
+  private readonly jobs = new Map<string, JobRecord & { holdIds: string[] }>();
   private readonly batches = new Map<string, { id: string; sealed: boolean }>();
   private readonly bulkTasks: { id: string; state: "running" }[] = [];
   readonly model = { state: { jobs: this.jobs, batches: this.batches, bulkTasks: this.bulkTasks } } as unknown as Model;
@@ -151,8 +151,13 @@ class LivePast implements Past {
   }
 
   async refresh(): Promise<void> {
+    const before = new Map(this.jobs);
     this.jobs.clear();
-    for (const job of await this.readAll()) this.jobs.set(job.id, job);
+    for (const job of await this.readAll()) {
+      // A program also decides on holds that have ended, so their IDs are kept.
+      const ids = [...(before.get(job.id)?.holdIds ?? []), ...job.holds.map((hold) => hold.split(" ")[1])];
+      this.jobs.set(job.id, { ...job, holdIds: [...new Set(ids)] });
+    }
   }
 
   async readAll(): Promise<JobRecord[]> {

@@ -1,5 +1,6 @@
 // Converts a job as the API returns it to the model's record, so that the two can be compared.
 import { type Timestamp, timestampMs } from "@bufbuild/protobuf/wkt";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type Job, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobRecord, JobState as State } from "../../packages/simulator/src/model/command.js";
 import { chainIdOf } from "../../packages/simulator/src/plain.js";
@@ -46,6 +47,7 @@ export function recordOf(job: Job): JobRecord {
       totalCostUsd: job.agent.totalCostUsd,
     },
     holdReason: job.holdReason,
+    holds: job.holds.map(({ kind, id }) => `${HoldKind[kind].toLowerCase()} ${id}`),
     note: job.revisionNote,
     revisions: job.revisions,
     releases: job.releases,

@@ -159,8 +159,9 @@ func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
 
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
 // back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The request
-// fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its
-// unique key.
+// fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS`
+// if another job now holds its unique key. A job that was rejected, or that finished while it or a child job was
+// waiting for a decision, is held again.
 //
 // jobID: The ID of the job.
 func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) error {
@@ -184,7 +185,9 @@ func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption
 	return CancelStatus(response.GetStatus()), err
 }
 
-// Hold holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+// Hold holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+// already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
+// policy's.
 //
 // jobID: The ID of the job.
 func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
@@ -194,7 +197,8 @@ func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) 
 	return err
 }
 
-// Approve approves a held job, so that it can run.
+// Approve approves one hold of a job, or answers one of its questions with yes. The job runs when it has no
+// holds left.
 //
 // jobID: The ID of the job.
 func (c *Client) Approve(ctx context.Context, jobID string, options ...CallOption) error {
@@ -2331,6 +2335,11 @@ type AuditEntry struct {
 
 	// Note is the note in which the caller explained the change, if any, truncated to 1,024 characters.
 	Note string
+
+	// Decision is what an approval, a rejection or a revision has decided, for example `approved
+	// hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
+	// because that is erased with its job.
+	Decision string
 }
 
 func decodeAuditEntry(message *corvov1.AuditLog) (value AuditEntry) {
@@ -2348,6 +2357,7 @@ func decodeAuditEntry(message *corvov1.AuditLog) (value AuditEntry) {
 	value.At = parseTime(message.GetCreatedAt())
 	value.Subject = message.GetSubject()
 	value.Note = message.GetNote()
+	value.Decision = message.GetDecision()
 	return value
 }
 
@@ -3046,6 +3056,10 @@ type FoundJob struct {
 
 	// Flow is the job's limits, group and sequence, if it has any.
 	Flow *Flow
+
+	// Holds is why the job is held, newest first, except that a question comes last. It is empty unless the job is
+	// held.
+	Holds []HoldInfo
 }
 
 func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
@@ -3079,6 +3093,7 @@ func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
 	value.CostUSD = message.GetCostUsd()
 	value.Agent = decodeIfSet(message.GetAgent(), decodeAgentPosition)
 	value.Flow = decodeIfSet(message.GetFlow(), decodeFlow)
+	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
 	return value
 }
 
@@ -3197,6 +3212,46 @@ func decodeSequence(message *corvov1.Sequence) (value Sequence) {
 	value.MaxDelay = time.Duration(message.GetMaxDelayMs()) * time.Millisecond
 	value.Size = int(message.GetSize())
 	value.HoldOnFailure = message.GetHoldOnFailure()
+	return value
+}
+
+// HoldInfo is one reason why a job may not run. A job can have several holds, and runs when all of them have
+// ended.
+type HoldInfo struct {
+	// ID is the hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job
+	// is revised, runs again after it has finished, or asks another question, it gets a hold with a new ID.
+	ID string
+
+	// Kind is what has put the job on hold.
+	Kind HoldKind
+
+	// Reason is the question, or the reason for the hold. It can be empty.
+	Reason string
+
+	// Step is the name of the step, for the kinds `question` and `reservation`.
+	Step string
+
+	// Policy is the name of the approval policy, for the kind `Policy`.
+	Policy string
+
+	// AmountUSD is the amount in US dollars that an approval lets the step reserve, for the kind `reservation`.
+	AmountUSD float64
+
+	// CreatedAt is when the hold began.
+	CreatedAt time.Time
+}
+
+func decodeHoldInfo(message *corvov1.Hold) (value HoldInfo) {
+	if message == nil {
+		return value
+	}
+	value.ID = message.GetId()
+	value.Kind = HoldKind(enumWord("HOLD_KIND_", message.GetKind()))
+	value.Reason = message.GetReason()
+	value.Step = message.GetStep()
+	value.Policy = message.GetPolicy()
+	value.AmountUSD = message.GetAmountUsd()
+	value.CreatedAt = timeOf(message.GetCreatedAt())
 	return value
 }
 
@@ -5341,7 +5396,7 @@ type JobInfo struct {
 	// Agent is the limits, current iteration and cost of an agent job. This field is not set for other jobs.
 	Agent *AgentPosition
 
-	// HoldReason is why the job was held for approval. It is empty if the job was not held.
+	// HoldReason is the reason of the job's first hold. It is empty unless the job is held.
 	HoldReason string
 
 	// Fence is the fencing token of the current lease, or 0 if the job is not leased.
@@ -5408,6 +5463,10 @@ type JobInfo struct {
 	// Suspended is true while the job is waiting for its steps, such as a sleep or a child job, without occupying a
 	// worker.
 	Suspended bool
+
+	// Holds is why the job is held, newest first, except that a question comes last. A finished job lists the holds
+	// that still need a decision, which hold it again if it is retried.
+	Holds []HoldInfo
 }
 
 func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
@@ -5462,6 +5521,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.StepCount = int(message.GetStepCount())
 	value.ParentStep = message.GetParentStep()
 	value.Suspended = message.GetSuspended()
+	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
 	return value
 }
 
@@ -5725,6 +5785,55 @@ const (
 
 	// The latest job is cancelled, even if it is running, and the new job is appended.
 	SequenceModeCancel SequenceMode = "cancel"
+)
+
+// HoldKind is what has put a job on hold.
+type HoldKind string
+
+// The values of [HoldKind].
+const (
+	// An operator has held the job.
+	HoldKindOperator HoldKind = "operator"
+
+	// The job's handler has returned the outcome `hold`.
+	HoldKindHandler HoldKind = "handler"
+
+	// The job has matched an approval policy.
+	HoldKindPolicy HoldKind = "policy"
+
+	// The job has reached its maximum number of iterations.
+	HoldKindMaxIterations HoldKind = "max_iterations"
+
+	// The job, or one of its ancestors, has exceeded its maximum cost.
+	HoldKindMaxCost HoldKind = "max_cost"
+
+	// A budget is spent. The hold ends by itself when the budget has room again.
+	HoldKindBudget HoldKind = "budget"
+
+	// The job or one of its ancestors has cost more than one job may. The hold ends by itself if that limit is
+	// lifted.
+	HoldKindJobBudget HoldKind = "job_budget"
+
+	// A step wants to reserve an amount that does not fit. The hold ends by itself when the amount fits.
+	HoldKindReservation HoldKind = "reservation"
+
+	// A schedule, chain or batch has added the job with a limit that does not exist.
+	HoldKindUnknownLimit HoldKind = "unknown_limit"
+
+	// The job has run out of attempts, and its sequence has `hold_on_failure`.
+	HoldKindFailedSequence HoldKind = "failed_sequence"
+
+	// A step is waiting for the answer to its question.
+	HoldKindQuestion HoldKind = "question"
+
+	// A reviewer has rejected the job, so it needs an approval before it runs again.
+	HoldKindRejected HoldKind = "rejected"
+
+	// The job was held or rejected when it was exported, and has since been imported.
+	HoldKindImported HoldKind = "imported"
+
+	// The job was retried, and may repeat the work of a child job that was held or rejected.
+	HoldKindDescendant HoldKind = "descendant"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.

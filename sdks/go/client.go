@@ -169,7 +169,7 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 			return option.misplaced()
 		}
 		if option.value == "" {
-			return invalid(string(name), "is empty; pass the name of a step, or remove "+option.function)
+			return invalid(string(name), "is empty; pass a value, or remove "+option.function)
 		}
 		message.Set(field, protoreflect.ValueOf(option.value))
 	}

@@ -114,7 +114,7 @@ func TestItemsAndFollowUpsHaveTheFieldsOfAnEnqueueRequest(t *testing.T) {
 
 // isSetForAllCalls reports whether Client.prepare sets a field.
 func isSetForAllCalls(field protoreflect.FieldDescriptor) bool {
-	return slices.Contains([]protoreflect.Name{"request_id", "note", "step", "from_step", "from_start", "min_index", "validate_only"}, field.Name())
+	return slices.Contains([]protoreflect.Name{"request_id", "note", "hold_id", "from_step", "from_start", "min_index", "validate_only"}, field.Name())
 }
 
 // isHidden reports whether a field is for the server's own use.

@@ -58,6 +58,7 @@ const (
 	InvalidArgument  Reason = "INVALID_ARGUMENT"  // An option is invalid, so nothing was sent.
 	InvalidJSON      Reason = "INVALID_JSON"      // A value is not the JSON that was expected.
 	BudgetExceeded   Reason = "BUDGET_EXCEEDED"   // The cost would exceed a budget.
+	StaleHold        Reason = "STALE_HOLD"        // The job no longer has the hold or question that you decided on.
 	ScopeChanged     Reason = "SCOPE_CHANGED"     // A bulk action matches a different number of jobs than expected.
 	Unauthenticated  Reason = "UNAUTHENTICATED"   // The credential is missing or unknown.
 	PermissionDenied Reason = "FORBIDDEN"         // The credential does not allow the call.

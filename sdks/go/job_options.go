@@ -64,7 +64,7 @@ func (p Priority) check() error {
 }
 
 // WithPriority sets the job's priority. Jobs with a higher priority are fetched before other jobs in the same queue.
-// Default: [Normal].
+// Default: [Normal], or the parent's priority for a child that a step or a commit adds.
 func WithPriority(p Priority) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Priority = string(p)

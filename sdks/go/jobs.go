@@ -66,7 +66,8 @@ type Revision struct {
 	Note string
 }
 
-// Revise returns a held job to its queue with changes, and resets its attempts.
+// Revise returns a held job to its queue with changes, and resets its attempts. After a new payload or checkpoint, the job
+// asks its questions again. It keeps its other steps, unless you pass [WithFromStep] or [WithFromStart].
 func (c *Client) Revise(ctx context.Context, id string, revision Revision, options ...CallOption) error {
 	check := new(argumentCheck)
 	request := &corvov1.RejectJobRequest{

@@ -186,7 +186,7 @@ func (f fieldOption) applyToCall(o *callOptions) {
 	if o.fields == nil {
 		o.fields = make(map[protoreflect.Name]fieldOption)
 	}
-	// An empty note means no note. An empty name of a step is kept, so that the call can reject it.
+	// An empty note means no note. An empty step name or hold ID is kept, so that the call can reject it.
 	if f.value != "" || f.field != "note" {
 		o.fields[f.field] = f
 	}
@@ -200,17 +200,18 @@ func (f fieldOption) misplaced() *Error {
 // for Cancel, Hold, Approve, Reject, PauseQueue and Search.Bulk, and other calls fail with [InvalidArgument].
 func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", validText(note)} }
 
-// WithStep names the [Approval] that [Client.Approve] or [Client.Reject] answers. By default, they apply to a hold by an
-// operator or a budget, or else to the job's oldest open question.
-func WithStep(name string) CallOption { return fieldOption{"WithStep", "step", validText(name)} }
+// WithHoldID names the hold or question that you reviewed, for [Client.Approve], [Client.Reject] and [Client.Revise]. The call
+// fails with [StaleHold] if the job no longer has it. You need this option to answer an [Approval] or to approve a
+// reservation. Default: the first of [JobInfo].Holds.
+func WithHoldID(id string) CallOption { return fieldOption{"WithHoldID", "hold_id", validText(id)} }
 
-// WithFromStep makes [Client.Retry] run this step of a finished job again, and all steps that followed it. By default, a dead
-// or cancelled job continues after its completed steps.
+// WithFromStep makes [Client.Retry] or [Client.Revise] run this step again, and all steps that followed it. By default, a
+// dead, cancelled or revised job continues after its completed steps.
 func WithFromStep(name string) CallOption {
 	return fieldOption{"WithFromStep", "from_step", validText(name)}
 }
 
-// WithFromStart makes [Client.Retry] run all steps of a finished job again. This is the default for a completed job.
+// WithFromStart makes [Client.Retry] or [Client.Revise] run all steps again. This is the default for a completed job.
 func WithFromStart() CallOption { return fieldOption{"WithFromStart", "from_start", true} }
 
 // RequestIDOption is the option that [WithRequestID] returns. It is valid for new jobs and for other changes.

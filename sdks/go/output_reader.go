@@ -42,6 +42,8 @@ type OutputEntry struct {
 	Reset bool
 	// State is completed, dead, cancelled or "deleted".
 	State JobState
+	// HoldID identifies a question. Pass it to [WithHoldID] to answer.
+	HoldID string
 }
 
 // OutputOption is an option of [Client.Output].
@@ -84,6 +86,6 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 func outputEntryOf(e *corvov1.OutputEntry) OutputEntry {
 	return OutputEntry{
 		Seq: e.Seq, Kind: OutputKind(enumWord("OUTPUT_KIND_", e.Kind)), At: timeOf(e.At), Attempt: int(e.Attempt), Step: e.Step,
-		Text: e.Text, Data: rawJSON(e.DataJson), Level: e.Level, Reset: e.Reset_, State: JobState(e.State),
+		Text: e.Text, Data: rawJSON(e.DataJson), Level: e.Level, Reset: e.Reset_, State: JobState(e.State), HoldID: e.HoldId,
 	}
 }

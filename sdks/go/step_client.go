@@ -60,6 +60,8 @@ type StepInfo struct {
 	Deadline       time.Time
 	// Trigger is what completed a wait: "signal", "step", "answer" or "timeout". TriggerName names the signal or step.
 	Trigger, TriggerName string
+	// HoldID identifies the question. Pass it to [WithHoldID] to answer.
+	HoldID string
 	// Approved, Actor and Note are the [Answer] to the question.
 	Approved    bool
 	Actor, Note string
@@ -69,7 +71,7 @@ type StepInfo struct {
 	// Usage is what has been charged for the step, and ReservedUSD is what is still reserved for it.
 	Usage       Usage
 	ReservedUSD float64
-	// CostEstimated is true if a whole reservation was charged, because a worker lost its lease.
+	// CostEstimated is true if a whole reservation was charged, because the worker did not report the real cost.
 	CostEstimated bool
 }
 
@@ -122,7 +124,7 @@ func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 		Error: r.Error, ErrorReason: Reason(r.ErrorReason), Attempt: int(r.Attempt), StartedAt: timeOf(r.StartedAt),
 		FinishedAt: timeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: timeOf(r.Deadline),
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
-		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated,
+		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
 		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)

@@ -23,6 +23,8 @@ type StepOption func(*StepRun)
 // WithReserveUSD reserves this many US dollars in every budget that covers the job before the step's function runs, so that
 // parallel jobs cannot overrun a budget. The cost from [StepRun.Usage] replaces the reservation. If the amount does not fit,
 // the function does not run: the job waits or is held, or the step fails with [BudgetExceeded]. Default: no reservation.
+//
+// If the function reports no usage, the whole amount is charged, even if it fails. Report an empty [Usage] if it cost nothing.
 func WithReserveUSD(amount float64) StepOption { return func(s *StepRun) { s.reserveUSD = amount } }
 
 // StepRun is the argument of a step's function. Its methods are safe for concurrent use.
@@ -37,14 +39,16 @@ type StepRun struct {
 	afterVersion uint32
 	hasOutput    bool // the mutex of the job's output guards it
 
-	mu    sync.Mutex
-	usage Usage
+	mu       sync.Mutex
+	usage    Usage
+	hasUsage bool
 }
 
 // Usage adds tokens and cost to the step. They are charged when the function returns, even if it fails.
 func (s *StepRun) Usage(usage Usage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.hasUsage = true
 	s.usage.InputTokens += usage.InputTokens
 	s.usage.OutputTokens += usage.OutputTokens
 	s.usage.CacheCreationTokens += usage.CacheCreationTokens
@@ -140,7 +144,10 @@ func (s *StepRun) run(ctx context.Context, do stepFunction) *outcome {
 	e, startedAt := s.execution, time.Now()
 	value, err := s.callFunction(ctx, do)
 	s.mu.Lock()
-	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds(), Usage: s.usage.wire()}
+	run := &corvov1.StepOutcome{DurationMs: time.Since(startedAt).Milliseconds()}
+	if s.hasUsage {
+		run.Usage = cmp.Or(s.usage.wire(), new(corvov1.UsageReport))
+	}
 	s.mu.Unlock()
 	var o *outcome
 	if err != nil {
@@ -153,8 +160,8 @@ func (s *StepRun) run(ctx context.Context, do stepFunction) *outcome {
 			return nil
 		}
 	}
-	if s.reserveUSD != 0 || run.Usage != nil { // if this fails too, the server charges the whole reservation
-		e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Settle: cmp.Or(run.Usage, new(corvov1.UsageReport))})
+	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.
+		e.write(s.Name, &corvov1.StepWrite{Name: s.Name, AfterVersion: s.afterVersion, Settle: run.Usage})
 	}
 	return o
 }

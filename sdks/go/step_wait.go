@@ -65,7 +65,8 @@ type Answer struct {
 }
 
 // Approval asks a person a question of up to 4 KiB, and holds the job until the timeout or until someone answers, in the
-// dashboard or with [Client.Approve] or [Client.Reject]. The job continues in all three cases.
+// dashboard or with [Client.Approve] or [Client.Reject]. The job continues in all three cases. If a replay asks a different
+// question under the same name, the attempt fails with [StepChanged].
 func Approval(ctx context.Context, name, question string, timeout time.Duration) (Answer, error) {
 	if question == "" {
 		return Answer{}, invalidStep(ctx, name, "needs a question")
@@ -150,6 +151,8 @@ func waitStep(ctx context.Context, name string, wait *corvov1.StepWait) (*execut
 			_, o = e.write(name, &corvov1.StepWrite{Name: name, AfterVersion: version, Wait: wait})
 		} else if was, is := waitKind(record.Question), waitKind(wait.Question); was != is {
 			o = stepChanged(name, fmt.Sprintf("was recorded as %s and is now %s", was, is))
+		} else if record.Question != wait.Question {
+			o = stepChanged(name, "was recorded with another question (values in a question must come from the payload or an earlier step)")
 		}
 		return o
 	})

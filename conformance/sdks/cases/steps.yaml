@@ -18,15 +18,15 @@
               - { approval: review, question: Publish?, timeoutMs: 86400000 }
               - { waitFor: paid, timeoutMs: 3600000 }
               - { sleep: embargo, ms: 1000 }
-    - &held { job: { id: $job.id }, gives: { state: held }, eventually: true }
-    - approve: { id: $job.id, note: fine }
+    - &held { job: { id: $job.id }, gives: { state: held }, eventually: true, as: seen }
+    - approve: { id: $job.id, holdId: $seen.holds.0.id, note: fine }
     - &suspended { job: { id: $job.id }, gives: { state: scheduled }, eventually: true }
     - advance: 1000
     - output: { id: $job.id }
       gives:
         entries:
           - { seq: 1, kind: text, step: draft, text: On crows, reset: true }
-          - { seq: 2, kind: question, step: review, text: Publish? }
+          - { seq: 2, kind: question, step: review, text: Publish?, holdId: $seen.holds.0.id }
           - { seq: 3, kind: end, state: completed }
     - finished: { id: $job.id }
       gives:
@@ -40,7 +40,7 @@
           - { name: draft, kind: run, state: completed, result: On crows }
           - { name: translate/0, kind: call, childJobId: $any }
           - { name: translate/1, kind: call, result: { to: fr } }
-          - { name: review, kind: wait }
+          - { name: review, kind: wait, holdId: $seen.holds.0.id }
           - { name: paid, kind: wait }
           - { name: embargo, kind: wait }
     - { taken: { event: started, job: { id: $job.id } }, gives: { count: 1..4 } }
@@ -201,6 +201,41 @@
     - { finished: { id: $job.id }, gives: { state: completed, attempt: 2, costUsd: 0.25, result: [{ failed: ask }] } }
     - { taken: { event: ran }, gives: { count: 1 } }
 
+- name: "a reserved step that {does} is charged {cost} dollars"
+  each:
+    - { does: reports nothing, program: [], state: completed, cost: 1, estimated: true }
+    - { does: reports no cost, program: [{ usage: { costUsd: 0 } }], state: completed, cost: 0, estimated: false }
+    - { does: fails three times without a report, program: [{ throw: busy }], state: dead, cost: 3, estimated: true }
+    - { does: fails three times at no cost, program: [{ usage: { costUsd: 0 } }, { throw: busy }], state: dead, cost: 0, estimated: false }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, program: [{ step: ask, reserveUsd: 1, program: $program }] }] }
+    - *enqueue
+    - { finished: { id: $job.id }, gives: { state: $state, costUsd: $cost } }
+    - { steps: { id: $job.id }, gives: { steps: [{ costEstimated: $estimated }] } }
+
+- name: "a child {does}, and counts against its parent's budget"
+  each:
+    - { does: inherits its priority and group, own: { tags: { part: a } }, priority: high, group: acme }
+    - { does: keeps its own priority and group, own: { tags: { part: a }, priority: normal, flow: { group: own } }, priority: normal, group: own }
+  steps:
+    - nextDay:
+    - budgets.set: { queue: =q, dailyUsd: 5 }
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =q, program: [{ call: part, queue: =child, payload: 1, options: $own }] }
+          - { queue: =child, program: [{ step: ask, reserveUsd: 100 }] }
+    - { enqueue: { queue: =q, payload: 1, options: { priority: high, flow: { group: acme }, tags: { customer: c42 } } } }
+    - { event: { event: started, job: { queue: =child } }, as: child }
+    - job: { id: $child.job.id }
+      gives:
+        priority: $priority
+        flow: { group: $group }
+        tags: { customer: c42, part: a }
+        holds: [{ kind: reservation, step: ask, amountUsd: 100 }]
+      eventually: true
+    - *nothingElseRan
+
 - name: a race is won by a signal, a child or its timeout
   steps:
     - work:
@@ -231,12 +266,62 @@
         handlers: [{ queue: =q, program: [{ approval: legal, question: Legal? }, { approval: boss, question: Sure?, timeoutMs: 1000 }] }]
     - *enqueue
     - *held
-    - { approve: { id: $job.id, step: "" }, fails: INVALID_ARGUMENT }
-    - reject: { id: $job.id, step: legal, note: risky }
+    - reject: { id: $job.id, holdId: $seen.holds.0.id, note: risky }
     - { steps: { id: $job.id }, gives: { steps: { length: 2 } }, eventually: true }
     - advance: 1000
     - finished: { id: $job.id }
       gives: { state: completed, result: [{ approved: false, timedOut: false, note: risky }, { approved: false, timedOut: true }] }
+
+- name: "{verb} cannot decide on a question that its caller has not seen"
+  each: [{ verb: approve }, { verb: reject }, { verb: revise }]
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ approval: small, question: Refund 5? }, { approval: large, question: Refund 5000? }] }]
+    - *enqueue
+    - *held
+    - &approve { approve: { id: $job.id, holdId: $seen.holds.0.id } }
+    - &asksMore { job: { id: $job.id }, gives: { holds: [{ kind: question, step: large, reason: Refund 5000? }] }, eventually: true }
+    - { do: { verb: $verb, id: $job.id, note: fine, holdId: $seen.holds.0.id }, fails: STALE_HOLD }
+    - { do: { verb: $verb, id: $job.id, note: fine, holdId: "" }, fails: INVALID_ARGUMENT }
+    - { do: { verb: $verb, id: $job.id, note: fine }, fails: WRONG_STATE }
+    - *asksMore
+
+- name: "an approved question that has become {what} fails the attempt"
+  each:
+    - { what: another question, changed: { approval: review, question: Refund 5000? } }
+    - { what: a sleep, changed: { sleep: review, ms: 1 } }
+  steps:
+    - work: { worker: =old, handlers: [{ queue: =q, program: [{ approval: review, question: Refund 5? }] }] }
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - *held
+    - stop: { worker: =old }
+    - event: { event: stopped, worker: =old }
+    - *approve
+    - work: { worker: =w, handlers: [{ queue: =q, program: [$changed, { step: refund }] }] }
+    - job: { id: $job.id }
+      gives: { state: retrying, errors: [{ error: "/^(?=.*STEP_CHANGED)(?=.*review)/" }] }
+      eventually: true
+    - *nothingElseRan
+
+- name: "a job with a revised payload asks again, and repeats {what}"
+  each:
+    - { what: no step, option: fromStart, value: false, runs: 2 }
+    - { what: the chosen step, option: fromStep, value: b, runs: 3 }
+    - { what: all steps, option: fromStart, value: true, runs: 4 }
+  steps:
+    - work:
+        worker: =w
+        handlers: [{ queue: =q, program: [{ step: a }, { step: b }, { approval: review, question: Refund? }, { waitFor: go }] }]
+    - *enqueue
+    - *held
+    - *approve
+    - *suspended
+    - hold: { id: $job.id }
+    - *held
+    - revise: { id: $job.id, holdId: $seen.holds.0.id, payload: 5000, $option: $value }
+    - { job: { id: $job.id }, gives: { payload: 5000, holds: [{ kind: question, step: review }] }, eventually: true }
+    - { taken: { event: ran }, gives: { count: $runs } }
 
 - name: "a handler compensates {what}, and sees the same failure in a replay"
   each:
@@ -252,7 +337,7 @@
             program: [{ try: [$ship], catch: [{ step: refund, program: [{ return: refunded }] }] }, { approval: close, question: Close? }]
     - *enqueue
     - *held
-    - approve: { id: $job.id }
+    - *approve
     - finished: { id: $job.id }
       gives: { state: completed, attempt: $attempt, result: [{ failed: ship, value: [refunded] }, { approved: true }] }
     - steps: { id: $job.id }

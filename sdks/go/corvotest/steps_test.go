@@ -141,6 +141,21 @@ func TestAHandlerCannotIgnoreAHalt(t *testing.T) {
 	}
 }
 
+func TestAnAnswerAppliesOnlyToTheRecordedQuestion(t *testing.T) {
+	ask := func(question, inReplay string) corvotest.Done {
+		script := corvotest.Script{Answers: map[string]corvo.Answer{"a": {Approved: true}}}
+		return play(t, script, func(ctx context.Context, _ *anyJob) error {
+			_, err := corvo.Approval(ctx, "a", question, time.Hour)
+			question = inReplay
+			return err
+		})
+	}
+	if done := ask("Refund $5?", "Refund $5000?"); !errors.Is(done.Err, corvo.StepChanged) {
+		t.Fatalf("%+v", done)
+	}
+	expectRun(t, ask("Refund \xff?", "Refund \xff?"), "complete: a=completed")
+}
+
 func TestStepsNeedARunningHandler(t *testing.T) {
 	var leaked context.Context
 	expectRun(t, play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error { leaked = ctx; return corvo.ErrSuspended }), "fail:")

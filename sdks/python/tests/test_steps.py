@@ -186,10 +186,25 @@ async def test_an_uncaught_failure_makes_the_job_dead(parallel: Any, recorded: l
     assert list(worked.steps) == recorded
 
 
-async def test_a_cancelled_step_returns_its_reservation() -> None:
+@pytest.mark.parametrize("questions", [("Refund $5?", "Refund $5000?"), ("Refund $5?", ""), ("", "Refund $5?")])
+async def test_an_answer_applies_only_to_the_recorded_question(questions: tuple[str, str]) -> None:
+    remaining = iter(questions)
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        question = next(remaining)
+        await (job.approval("a", question) if question else job.sleep("a", 1))
+
+    worked = await run(handler, answers={"a": True})
+    assert worked.outcome == "fail"
+    assert 'STEP_CHANGED: step "a"' in str(worked.error)
+
+
+@pytest.mark.parametrize(("reported", "charged"), [(0.5, 0.5), (0, 0), (None, 2)])
+async def test_a_cancelled_step_settles_its_reservation(reported: float | None, charged: float) -> None:
     async def handler(_: None, job: corvo.Job) -> None:
         async def hang(step: corvo.StepRun) -> None:
-            step.usage(corvo.Usage(cost_usd=0.5))
+            if reported is not None:
+                step.usage(corvo.Usage(cost_usd=reported))
             limit.reschedule(0)
             await asyncio.Event().wait()
 
@@ -198,7 +213,8 @@ async def test_a_cancelled_step_returns_its_reservation() -> None:
                 await job.step("model", hang, reserve_usd=2)
 
     worked = await run(handler)
-    assert (worked.outcome, worked.steps["model"].reserved_usd, worked.usage[0].cost_usd) == ("complete", 0, 0.5)
+    assert (worked.outcome, worked.steps["model"].reserved_usd) == ("complete", 0)
+    assert sum(usage.cost_usd for usage in worked.usage) == charged
 
 
 @pytest.mark.parametrize(

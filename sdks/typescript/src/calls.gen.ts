@@ -1225,8 +1225,9 @@ export class ClientBase extends WorkCalls {
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, a
    * scheduled or retrying job skips its delay, and an active job is taken from its worker. The request fails
-   * with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job now holds its
-   * unique key.
+   * with `WRONG_STATE` if the job is pending or has a hold other than a question, and with `ALREADY_EXISTS` if
+   * another job now holds its unique key. A job that was rejected, or that finished while it or a child job was
+   * waiting for a decision, is held again.
    *
    * @param jobId The ID of the job.
    */
@@ -1260,7 +1261,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+   * already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
+   * policy's.
    *
    * @param jobId The ID of the job.
    */
@@ -1274,16 +1277,17 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Approves a held job, so that it can run.
+   * Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+   * left.
    *
    * @param jobId The ID of the job.
    */
   async approve(jobId: string, options: ApproveJobOptions = {}): Promise<void> {
-    checkOptions("approve", options, { ...changeOptionNames, note: true, step: true });
+    checkOptions("approve", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      step: options.step === undefined ? undefined : convert.checkedType("step", convert.notEmpty("step", options.step), "string"),
+      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).approveJob({ ...request, requestId }, call));
   }
@@ -1295,11 +1299,11 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    */
   async reject(jobId: string, options: RejectJobOptions = {}): Promise<void> {
-    checkOptions("reject", options, { ...changeOptionNames, note: true, step: true });
+    checkOptions("reject", options, { ...changeOptionNames, note: true, holdId: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
-      step: options.step === undefined ? undefined : convert.checkedType("step", convert.notEmpty("step", options.step), "string"),
+      holdId: options.holdId === undefined ? undefined : convert.checkedType("holdId", convert.notEmpty("holdId", options.holdId), "string"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).rejectJob({ ...request, requestId }, call));
   }

@@ -199,6 +199,8 @@ test("steering jobs and queues", async () => {
   await client.reject(id);
   expect(await client.job(id)).toMatchObject({ state: "dead", queue: "steered" });
   await client.requeue(id);
+  expect(await client.job(id)).toMatchObject({ state: "held", holds: [{ kind: "rejected" }] });
+  await client.approve(id);
   await client.setPriority(id, "high");
   expect(await client.job(id)).toMatchObject({ state: "pending", priority: "high" });
   await client.delete(id);

@@ -5,7 +5,7 @@ import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { Access, Batches, Budgets } from "./admin.js";
 import { ClientBase } from "./calls.gen.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
-import { checkedInteger, checkedText, checkedType } from "./conversions.js";
+import { checkedInteger, checkedText, checkedType, notEmpty } from "./conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "./converters.gen.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import { JobWaiters, resultOf } from "./finished.js";
@@ -114,19 +114,41 @@ export class CorvoClient extends ClientBase {
   /**
    * Returns a held job to its queue with changes, and resets its attempts. Pass at least one of a new `payload` or
    * `checkpoint` (each at most 256 KiB as JSON), or a `note` (at most 4 KiB) that the handler reads from
-   * `job.revisionNote`.
+   * `job.revisionNote`. The job keeps its recorded steps, but asks its questions again after a new payload or checkpoint.
    */
   async revise(
     id: string,
-    revision: { payload?: unknown; checkpoint?: unknown; note?: string } & ChangeOptions,
+    revision: {
+      payload?: unknown;
+      checkpoint?: unknown;
+      note?: string;
+      /** The hold that you reviewed. The call rejects with `STALE_HOLD` if it has ended. Default: the job's first hold. */
+      holdId?: string;
+      /** Runs this step again, and all steps that followed it. */
+      fromStep?: string;
+      /** Runs all steps again. */
+      fromStart?: boolean;
+    } & ChangeOptions,
   ): Promise<void> {
-    checkOptions("a revision", revision, { ...changeOptionNames, payload: true, checkpoint: true, note: true });
+    const names = {
+      payload: true,
+      checkpoint: true,
+      note: true,
+      holdId: true,
+      fromStep: true,
+      fromStart: true,
+    } as const;
+    checkOptions("a revision", revision, { ...changeOptionNames, ...names });
+    const { holdId, fromStep, fromStart = false } = revision;
     const request = {
       jobId: id,
       revise: true,
       payloadJson: exactJson(revision.payload, "payload"),
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
       note: revision.note,
+      holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
+      fromStep: fromStep === undefined ? undefined : checkedText(notEmpty("fromStep", fromStep), "fromStep"),
+      fromStart: checkedType("fromStart", fromStart, "boolean"),
     };
     await this.caller.change(revision, (call, requestId) => this.rpc.jobs.rejectJob({ ...request, requestId }, call));
   }

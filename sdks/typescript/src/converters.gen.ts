@@ -10,6 +10,7 @@ import * as clusterPb from "@corvo/gen/corvo/v1/cluster_pb.js";
 import * as eventPb from "@corvo/gen/corvo/v1/event_pb.js";
 import * as explainPb from "@corvo/gen/corvo/v1/explain_pb.js";
 import * as flowPb from "@corvo/gen/corvo/v1/flow_pb.js";
+import * as holdPb from "@corvo/gen/corvo/v1/hold_pb.js";
 import * as jobPb from "@corvo/gen/corvo/v1/job_pb.js";
 import * as limitPb from "@corvo/gen/corvo/v1/limit_pb.js";
 import * as namespacePb from "@corvo/gen/corvo/v1/namespace_pb.js";
@@ -25,7 +26,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { WaitCode, JobState, SequenceMode, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { WaitCode, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, Explanation, WaitReason, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, QueueInfo, Retention, ClusterStatus, SnapshotInfo, NodeInfo, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, WorkerInfo, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeIterationInfo(message: agentPb.Iteration): IterationInfo {
   return {
@@ -176,6 +177,7 @@ export function decodeAuditEntry(message: authPb.AuditLog): AuditEntry {
     at: new Date(message.createdAt),
     subject: message.subject,
     note: message.note,
+    decision: message.decision,
   };
 }
 
@@ -395,6 +397,7 @@ export function decodeFoundJob(message: searchPb.JobSummary): FoundJob {
     costUsd: message.costUsd,
     agent: message.agent === undefined ? undefined : decodeAgentPosition(message.agent),
     flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
+    holds: message.holds.map((item) => decodeHoldInfo(item)),
   };
 }
 
@@ -431,6 +434,18 @@ export function decodeSequence(message: flowPb.Sequence): Sequence {
     maxDelayMs: Number(message.maxDelayMs),
     size: message.size,
     holdOnFailure: message.holdOnFailure,
+  };
+}
+
+export function decodeHoldInfo(message: holdPb.Hold): HoldInfo {
+  return {
+    id: message.id,
+    kind: convert.enumWord(holdPb.HoldKindSchema, message.kind) as HoldKind,
+    reason: message.reason,
+    step: message.step,
+    policy: message.policy,
+    amountUsd: message.amountUsd,
+    createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
   };
 }
 
@@ -1093,6 +1108,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     stepCount: message.stepCount,
     parentStep: message.parentStep,
     suspended: message.suspended,
+    holds: message.holds.map((item) => decodeHoldInfo(item)),
   };
 }
 
@@ -1152,6 +1168,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     traceparent: "",
     scheduleId: "",
     scheduleSlotMs: 0n,
+    importedHold: "",
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

@@ -29,7 +29,10 @@ export interface EnqueueOptions {
    * The W3C trace context that the worker's span continues. Default: the active OpenTelemetry span, if there is one.
    */
   traceparent?: string;
-  /** Jobs with a higher priority are fetched before other jobs in the same queue. Default: `normal`. */
+  /**
+   * Jobs with a higher priority are fetched before other jobs in the same queue. Default: `normal`, or the parent's
+   * priority for a child that a step or a commit adds.
+   */
   priority?: Priority;
   /**
    * Prevents duplicates. While an unfinished job in the same queue has this key (1 to 255 bytes), `enqueue` creates

@@ -56,6 +56,8 @@ export interface OutputEntry {
   step: string;
   /** The log message, streamed text or question. */
   text: string;
+  /** The ID that you pass to `approve` or `reject` to answer, for the kind `question`. */
+  holdId: string;
   /** The value, the progress, or the fields of a log line. */
   data: unknown;
   level: LogLevel | "";

@@ -33,7 +33,10 @@ export interface StepCalls {
    * signal that was sent before the job reached this step.
    */
   waitFor<T = unknown>(name: string, options?: WaitForOptions<T>): Promise<T | undefined>;
-  /** Asks a question (up to 4 KiB) and waits until a person approves or rejects it. The job continues in both cases. */
+  /**
+   * Asks a question (up to 4 KiB) and waits until a person approves or rejects it. The job continues in both cases. If a
+   * replay asks a different question under the same name, the attempt fails with `STEP_CHANGED`.
+   */
   approval(name: string, question: string, options?: WaitOptions): Promise<Approval>;
   /** Enqueues a child job without waiting for it to finish. */
   start<Payload, Result = unknown>(
@@ -92,7 +95,8 @@ export interface StepRun extends OutputCalls {
 export interface StepOptions {
   /**
    * Reserves this many US dollars in the job's budgets before the function runs, so that parallel jobs cannot overrun
-   * them. The cost that you report with `step.usage` then replaces the reservation. Default: 0.
+   * them. The cost that you report with `step.usage` then replaces the reservation. If the function reports
+   * nothing, the whole amount is charged, even if it throws. Default: 0.
    */
   reserveUsd?: number;
 }

@@ -82,11 +82,8 @@ export async function approval(call: Call, question: string, options: WaitOption
   checkOptions("approval", options, { timeoutMs: true });
   if (checkedText(question, "question") === "")
     throw new RangeError("The question is empty. Say what is to be approved.");
-  const { approved, trigger, actor, note } = await wait(
-    call,
-    () => ({ question, timeoutMs: timeoutOf(options) }),
-    true,
-  );
+  const asked = Buffer.from(question).toString(); // This replaces lone surrogates, as sending the question does.
+  const { approved, trigger, actor, note } = await wait(call, () => ({ timeoutMs: timeoutOf(options) }), asked);
   return { approved, timedOut: trigger === WaitTrigger.TIMEOUT, actor, note };
 }
 
@@ -159,14 +156,23 @@ async function enqueueChildren(
 }
 
 /** `condition` is called only for a new step, because a timeout that is computed from the clock can be negative later. */
-async function wait(call: Call, condition: () => StepWrite["wait"], isApproval = false): Promise<StepRecord> {
+async function wait(call: Call, condition: () => StepWrite["wait"], question = ""): Promise<StepRecord> {
   const { execution, name } = call;
   const { journal } = execution;
   const stored = execution.claim(name, StepKind.WAIT);
-  if (!stored) await journal.write({ name, afterVersion: journal.records.version, wait: condition() } as StepWrite);
-  else if ((stored.question !== "") !== isApproval)
+  if (!stored)
+    await journal.write({
+      name,
+      afterVersion: journal.records.version,
+      wait: { ...condition(), question },
+    } as StepWrite);
+  else if ((stored.question !== "") !== (question !== ""))
     throw stepChanged(
-      `It was recorded as ${isApproval ? "a wait, but is now an approval" : "an approval, but is now a wait"}.`,
+      `It was recorded as ${question ? "a wait, but is now an approval" : "an approval, but is now a wait"}.`,
+    );
+  else if (stored.question !== question)
+    throw stepChanged(
+      "It was recorded with another question, so its answer does not apply. Values in a question must come from the payload or an earlier step.",
     );
   await call.until([name]);
   return completed(recordOf(call));

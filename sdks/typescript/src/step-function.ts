@@ -53,14 +53,17 @@ export async function runStep(execution: Execution, name: string, run: (step: St
   const scope = { delivery, step: name };
   let result: unknown;
   try {
-    if (delivery.interrupted) throw delivery.signal.reason;
+    if (delivery.interrupted) {
+      if (reserveUsd > 0) step.used = {}; // A function that never started has cost nothing.
+      throw delivery.signal.reason;
+    }
     result = await scopes.storage.run(scope, run, step);
     if (result instanceof Outcome) throw result;
   } catch (thrown) {
     const failure = await finalFailure(execution, name, thrown);
     if (failure) await record("", failure.error);
-    else if (reserveUsd > 0 || step.used)
-      await journal.write({ name, afterVersion, settle: usageReport(step.used ?? {}) });
+    // Without a report, the server charges the whole reservation when this attempt ends.
+    else if (step.used) await journal.write({ name, afterVersion, settle: usageReport(step.used) });
     throw failure ?? thrown;
   } finally {
     scope.step = "";

@@ -66,6 +66,12 @@ test("a result passes through JSON the first time too, and a schema restores or 
   expect([outcome, String(error)]).toEqual(["fail", expect.stringContaining('STEP_CHANGED in step "total"')]);
 });
 
+test("an answer applies only to the recorded question, which may contain a lone surrogate", async () => {
+  const ask = (...questions: string[]) => run((job) => job.approval("a", questions.shift()!), { answers: { a: true } });
+  expect(String((await ask("Refund $5?", "Refund $5000?")).error)).toContain('STEP_CHANGED in step "a"');
+  expect(await ask("Refund \ud83d?", "Refund \ud83d?")).toMatchObject({ result: { approved: true } });
+});
+
 test("the handler sees a step's error only after the last attempt, and middleware and onError see it once", async () => {
   const seen: unknown[] = [];
   const worker = new Worker(recorder(), { onError: (error) => void seen.push(`onError ${error}`) })

@@ -14,6 +14,9 @@ export type JobState = "pending" | "active" | "held" | "completed" | "retrying" 
  */
 export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
+/** What has put a job on hold. */
+export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "descendant";
+
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
 
@@ -60,7 +63,8 @@ export type OnExceed = "hold" | "reject" | "alert_only";
 
 /**
  * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
- * `reject`.
+ * `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were
+ * selected or previewed. They never answer a question or grant a reservation.
  */
 export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "change_priority" | "hold" | "approve" | "reject";
 
@@ -336,6 +340,12 @@ export interface AuditEntry {
   subject: string;
   /** The note in which the caller explained the change, if any, truncated to 1,024 characters. */
   note: string;
+  /**
+   * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
+   * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its
+   * job.
+   */
+  decision: string;
 }
 
 /** Further details of a request in the audit log. */
@@ -736,6 +746,8 @@ export interface FoundJob {
   agent: AgentPosition | undefined;
   /** The job's limits, group and sequence, if it has any. */
   flow: Flow | undefined;
+  /** Why the job is held, newest first, except that a question comes last. It is empty unless the job is held. */
+  holds: HoldInfo[];
 }
 
 /** The limits of an agent job, and how much of them the job has used. */
@@ -821,6 +833,27 @@ export interface Sequence {
    * delete it. By default, the job becomes dead and the sequence continues.
    */
   holdOnFailure: boolean;
+}
+
+/** One reason why a job may not run. A job can have several holds, and runs when all of them have ended. */
+export interface HoldInfo {
+  /**
+   * The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job is
+   * revised, runs again after it has finished, or asks another question, it gets a hold with a new ID.
+   */
+  id: string;
+  /** What has put the job on hold. */
+  kind: HoldKind;
+  /** The question, or the reason for the hold. It can be empty. */
+  reason: string;
+  /** The name of the step, for the kinds `question` and `reservation`. */
+  step: string;
+  /** The name of the approval policy, for the kind `policy`. */
+  policy: string;
+  /** The amount in US dollars that an approval lets the step reserve, for the kind `reservation`. */
+  amountUsd: number;
+  /** When the hold began. */
+  createdAt: Date | undefined;
 }
 
 /**
@@ -2039,7 +2072,7 @@ export interface JobInfo<Result = unknown> {
   errors: JobError[];
   /** The limits, current iteration and cost of an agent job. This field is not set for other jobs. */
   agent: AgentPosition | undefined;
-  /** Why the job was held for approval. It is empty if the job was not held. */
+  /** The reason of the job's first hold. It is empty unless the job is held. */
   holdReason: string;
   /** The fencing token of the current lease, or 0 if the job is not leased. */
   fence: number;
@@ -2087,6 +2120,11 @@ export interface JobInfo<Result = unknown> {
   parentStep: string;
   /** True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker. */
   suspended: boolean;
+  /**
+   * Why the job is held, newest first, except that a question comes last. A finished job lists the holds that
+   * still need a decision, which hold it again if it is retried.
+   */
+  holds: HoldInfo[];
 }
 
 /** The error from one failed attempt. */
@@ -2197,11 +2235,11 @@ export interface ApproveJobOptions extends ChangeOptions {
    */
   note?: string;
   /**
-   * The name of the step whose question you are answering. The job continues whether you approve or reject a
-   * question. By default, the request applies to a hold by an operator or a budget, or else to the oldest open
-   * question.
+   * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
+   * longer has that hold. You must set this field to answer a question or to approve a reservation. Without it,
+   * the request applies to the first of the job's `holds`.
    */
-  step?: string;
+  holdId?: string;
 }
 
 /** The options of `client.reject`. */
@@ -2209,11 +2247,11 @@ export interface RejectJobOptions extends ChangeOptions {
   /** Why you are rejecting the job. Corvo stores the note on the job. The maximum length is 4,096 characters. */
   note?: string;
   /**
-   * The name of the step whose question you are answering. The job continues whether you approve or reject a
-   * question. By default, the request applies to a hold by an operator or a budget, or else to the oldest open
-   * question.
+   * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
+   * longer has that hold. You must set this field to answer a question. Without it, the request applies to the
+   * first of the job's `holds`.
    */
-  step?: string;
+  holdId?: string;
 }
 
 /** The options of `client.pauseQueue`. */

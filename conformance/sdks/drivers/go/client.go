@@ -21,6 +21,9 @@ type args struct {
 
 	Jobs json.RawMessage
 
+	HoldID, FromStep *string
+	FromStart        bool
+
 	UniqueKey string
 	Value     json.RawMessage
 	After     uint64
@@ -268,7 +271,17 @@ var clientVerbs = map[string]clientVerb{
 		return object{"entries": entries}, nil
 	},
 	"revise": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
-		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note})
+		var options []corvo.CallOption
+		if a.HoldID != nil {
+			options = append(options, corvo.WithHoldID(*a.HoldID))
+		}
+		if a.FromStep != nil {
+			options = append(options, corvo.WithFromStep(*a.FromStep))
+		}
+		if a.FromStart {
+			options = append(options, corvo.WithFromStart())
+		}
+		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note}, options...)
 	}),
 	"invoke": invoke,
 	"batches.create": func(ctx context.Context, c *corvo.Client, a args) (any, error) {

@@ -19,7 +19,7 @@ import (
 var optionFunctions = map[string]any{"flow": withFlow}
 
 var callOptionFunctions = map[string]any{
-	"requestId": corvo.WithRequestID, "note": corvo.WithNote, "step": corvo.WithStep, "fromStep": corvo.WithFromStep,
+	"requestId": corvo.WithRequestID, "note": corvo.WithNote, "holdId": corvo.WithHoldID, "fromStep": corvo.WithFromStep,
 	"fromStart": corvo.WithFromStart,
 }
 

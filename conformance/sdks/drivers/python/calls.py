@@ -152,7 +152,8 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         return view(await client(args).job(args["id"]))
 
     async def revise(args: Args) -> None:
-        await client(args).revise(args["id"], **given(args, "payload", "checkpoint", "note"))
+        words = given(args, "payload", "checkpoint", "note", "holdId", "fromStep", "fromStart")
+        await client(args).revise(args["id"], **words)
 
     async def invoke(args: Args) -> Args:
         """Calls a generated method."""

@@ -31,6 +31,7 @@ from .errors import (
     QuotaExceededError as QuotaExceededError,
     RequestIdReusedError as RequestIdReusedError,
     StaleFenceError as StaleFenceError,
+    StaleHoldError as StaleHoldError,
     StepFailed as StepFailed,
     UnauthenticatedError as UnauthenticatedError,
     UnavailableError as UnavailableError,

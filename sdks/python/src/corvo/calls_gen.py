@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -24,6 +24,7 @@ from .types_gen import (
     WaitCode,
     JobState,
     SequenceMode,
+    HoldKind,
     LimitKeyState,
     Overlap,
     CatchUp,
@@ -61,6 +62,7 @@ from .types_gen import (
     Children,
     FoundJob,
     AgentPosition,
+    HoldInfo,
     BudgetInfo,
     UsageSummary,
     UsageTotals,
@@ -140,6 +142,7 @@ from .types_gen import (
     decode_children,
     decode_found_job,
     decode_agent_position,
+    decode_hold_info,
     decode_budget_info,
     decode_usage_summary,
     decode_usage_totals,
@@ -1479,8 +1482,9 @@ class ClientBase(Calls):
     async def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job
-        now holds its unique key.
+        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
+        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
+        it or a child job was waiting for a decision, is held again.
 
         Args:
             job_id: The ID of the job.
@@ -1523,7 +1527,9 @@ class ClientBase(Calls):
         return result
 
     async def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
-        """Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
+        a policy's.
 
         Args:
             job_id: The ID of the job.
@@ -1538,27 +1544,28 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.HoldJobResponse, request_id)
 
-    async def approve(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
-        """Approves a held job, so that it can run.
+    async def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+        left.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            step: The name of the step whose question you are answering. The job continues whether you
-                approve or reject a question. By default, the request applies to a hold by an operator or a
-                budget, or else to the oldest open question.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
+                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.ApproveJobRequest(
             job_id=job_id,
             note=note,
-            step=None if step is None else convert.not_empty("step", step),
+            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.ApproveJobResponse, request_id)
 
-    async def reject(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
+    async def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
@@ -1566,16 +1573,16 @@ class ClientBase(Calls):
             job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
-            step: The name of the step whose question you are answering. The job continues whether you
-                approve or reject a question. By default, the request applies to a hold by an operator or a
-                budget, or else to the oldest open question.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
+                Without it, the request applies to the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.RejectJobRequest(
             job_id=job_id,
             note=note,
-            step=None if step is None else convert.not_empty("step", step),
+            hold_id=None if hold_id is None else convert.not_empty("hold_id", hold_id),
         )
         await self._change(request, job_pb2.RejectJobResponse, request_id)
 
@@ -3008,8 +3015,9 @@ class SyncClientBase(SyncCalls):
     def retry(self, job_id: str, *, from_step: str | None = None, from_start: bool | None = None, request_id: str | None = None) -> None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, a scheduled or retrying job skips its delay, and an active job is taken from its worker. The
-        request fails with `WRONG_STATE` if the job is pending or held, and with `ALREADY_EXISTS` if another job
-        now holds its unique key.
+        request fails with `WRONG_STATE` if the job is pending or has a hold other than a question, and with
+        `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
+        it or a child job was waiting for a decision, is held again.
 
         Args:
             job_id: The ID of the job.
@@ -3041,7 +3049,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.cancel(job_id, note=note, request_id=request_id))
 
     def hold(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> None:
-        """Holds a pending, scheduled, retrying or active job, so that it does not run until someone approves it.
+        """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
+        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
+        a policy's.
 
         Args:
             job_id: The ID of the job.
@@ -3052,22 +3062,23 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.hold(job_id, note=note, request_id=request_id))
 
-    def approve(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
-        """Approves a held job, so that it can run.
+    def approve(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
+        """Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds
+        left.
 
         Args:
             job_id: The ID of the job.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            step: The name of the step whose question you are answering. The job continues whether you
-                approve or reject a question. By default, the request applies to a hold by an operator or a
-                budget, or else to the oldest open question.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
+                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.approve(job_id, note=note, step=step, request_id=request_id))
+        return run(self._calls.approve(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
-    def reject(self, job_id: str, *, note: str | None = None, step: str | None = None, request_id: str | None = None) -> None:
+    def reject(self, job_id: str, *, note: str | None = None, hold_id: str | None = None, request_id: str | None = None) -> None:
         """Rejects a held job, which moves it to the `dead` state. To send the job back to its queue with changes,
         revise it instead.
 
@@ -3075,13 +3086,13 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job.
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
-            step: The name of the step whose question you are answering. The job continues whether you
-                approve or reject a question. By default, the request applies to a hold by an operator or a
-                budget, or else to the oldest open question.
+            hold_id: The ID of the hold or question that you are deciding on. The request fails with
+                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
+                Without it, the request applies to the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.reject(job_id, note=note, step=step, request_id=request_id))
+        return run(self._calls.reject(job_id, note=note, hold_id=hold_id, request_id=request_id))
 
     def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
         """Moves a job to the back of another queue, without changing its state.

@@ -110,6 +110,10 @@ class StaleFenceError(WrongStateError):
     """Another worker now has the job, so discard your result."""
 
 
+class StaleHoldError(WrongStateError):
+    """The job no longer has the hold or question that you decided on, so review it again."""
+
+
 class BudgetExceededError(CorvoError):
     """The cost would exceed a budget."""
 
@@ -189,6 +193,7 @@ _BY_REASON: dict[str, type[CorvoError]] = {
     "NOT_FOUND": NotFoundError,
     "WRONG_STATE": WrongStateError,
     "STALE_FENCE": StaleFenceError,
+    "STALE_HOLD": StaleHoldError,
     "BUDGET_EXCEEDED": BudgetExceededError,
     "OVERLOADED": OverloadedError,
     "QUEUE_FULL": OverloadedError,

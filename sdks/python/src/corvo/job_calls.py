@@ -9,6 +9,7 @@ from typing import IO, Any
 from corvo.v1 import admin_pb2 as admin, job_pb2 as jobs, worker_pb2 as pb
 
 from .calls_gen import ClientBase
+from .conversions import not_empty
 from .errors import CorvoError, error_of, is_temporary
 from .payload import MISSING, optional_json
 from .types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
@@ -45,6 +46,9 @@ class JobCalls(ClientBase):
         payload: Any = MISSING,
         checkpoint: Any = MISSING,
         note: str = "",
+        hold_id: str | None = None,
+        from_step: str | None = None,
+        from_start: bool = False,
         request_id: str | None = None,
     ) -> None:
         """Returns a held job to its queue with changes, and resets its attempts.
@@ -52,6 +56,10 @@ class JobCalls(ClientBase):
         Args:
             payload, checkpoint: New values, each at most 256 KiB as JSON. By default, the stored values are kept.
             note: A message of at most 4 KiB, which the handler reads from `job.revision_note`.
+            hold_id: The hold that you reviewed. The call raises `StaleHoldError` if it has ended. Default: the job's
+                first hold.
+            from_step, from_start: Runs the job again from this step, or from the beginning. By default, the job keeps
+                its recorded steps, but asks its questions again after a new payload or checkpoint.
         """
         request = jobs.RejectJobRequest(
             job_id=job_id,
@@ -59,6 +67,9 @@ class JobCalls(ClientBase):
             payload_json=optional_json(payload, "payload"),
             checkpoint_json=optional_json(checkpoint, "checkpoint"),
             note=note,
+            hold_id=None if hold_id is None else not_empty("hold_id", hold_id),
+            from_step=None if from_step is None else not_empty("from_step", from_step),
+            from_start=from_start,
         )
         await self._change(request, jobs.RejectJobResponse, request_id)
 

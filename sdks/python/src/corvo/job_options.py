@@ -41,7 +41,8 @@ class JobOptions(TypedDict, Generic[In], total=False):
 
     Attributes:
         priority: Jobs with a higher priority are fetched first within their queue. From highest to lowest, the values
-            are `critical`, `high`, `normal` (the default), and `"3"` to `"9"`.
+            are `critical`, `high`, `normal` (the default), and `"3"` to `"9"`. A child that a step or a commit adds
+            has its parent's priority by default.
         max_attempts: How many times the job is tried, including the first attempt, before it is dead. Default: 3.
         backoff: How the delay between attempts grows. The default, `equal_jitter`, waits between half and all of the
             `exponential` delay. `full_jitter` waits between zero and all of it.

@@ -49,6 +49,7 @@ class StepInfo:
         attempt: The number of the attempt that recorded the step.
         signals, steps, question, deadline: What the step waits for.
         trigger, trigger_name: What completed the wait, and the name of that signal or step.
+        hold_id: The ID that you pass to `approve` or `reject` to answer the question.
         approved, actor, note: The answer to the question.
         child_job_id, detached: The child job, and whether it keeps running when its parent finishes.
         usage, reserved_usd: What has been charged for the step, and what is currently reserved for it.
@@ -70,6 +71,7 @@ class StepInfo:
     deadline: datetime | None
     trigger: Literal["signal", "step", "answer", "timeout"] | None
     trigger_name: str | None
+    hold_id: str | None
     approved: bool
     actor: str | None
     note: str | None
@@ -109,6 +111,7 @@ class OutputEntry:
         level: The level of a log line: `debug`, `info`, `warn` or `error`.
         reset: True if you should discard the text and data that the same step wrote before, because it has restarted.
         state: The job's final state or `deleted`, for the kind `end`.
+        hold_id: The ID that you pass to `approve` or `reject` to answer, for the kind `question`.
     """
 
     seq: int
@@ -121,6 +124,7 @@ class OutputEntry:
     level: str | None
     reset: bool
     state: str | None
+    hold_id: str | None
 
 
 class StepCalls(Calls):
@@ -204,6 +208,7 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         deadline=_time(record, "deadline"),
         trigger=enum_word(step_pb2.WaitTrigger, "WAIT_TRIGGER_", record.trigger) if record.trigger else None,
         trigger_name=record.trigger_name or None,
+        hold_id=record.hold_id or None,
         approved=record.approved,
         actor=record.actor or None,
         note=record.note or None,
@@ -228,6 +233,7 @@ def decode_entry(entry: output_pb2.OutputEntry) -> OutputEntry:
         level=entry.level or None,
         reset=entry.reset,
         state=entry.state or None,
+        hold_id=entry.hold_id or None,
     )
 
 

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -23,6 +23,7 @@ __all__ = [
     "WaitCode",
     "JobState",
     "SequenceMode",
+    "HoldKind",
     "LimitKeyState",
     "Overlap",
     "CatchUp",
@@ -60,6 +61,7 @@ __all__ = [
     "Children",
     "FoundJob",
     "AgentPosition",
+    "HoldInfo",
     "BudgetInfo",
     "UsageSummary",
     "UsageTotals",
@@ -122,6 +124,8 @@ SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
+HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant"]
+"""What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
@@ -154,7 +158,8 @@ OnExceed = Literal["hold", "reject", "alert_only"]
 """
 BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
 """The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-`reject`.
+`reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were
+selected or previewed. They never answer a question or grant a reservation.
 """
 
 
@@ -592,6 +597,9 @@ class AuditEntry:
         subject: The name or ID of the object that the request changed. It is empty if the request was not
             about a single object.
         note: The note in which the caller explained the change, if any, truncated to 1,024 characters.
+        decision: What an approval, a rejection or a revision has decided, for example `approved
+            hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a
+            question, because that is erased with its job.
     """
 
     id: int
@@ -605,6 +613,7 @@ class AuditEntry:
     at: datetime
     subject: str | None
     note: str | None
+    decision: str | None
 
 
 def decode_audit_entry(message: auth_pb2.AuditLog) -> AuditEntry:
@@ -620,6 +629,7 @@ def decode_audit_entry(message: auth_pb2.AuditLog) -> AuditEntry:
         at=datetime.fromisoformat(message.created_at),
         subject=message.subject or None,
         note=message.note or None,
+        decision=message.decision or None,
     )
 
 
@@ -1234,6 +1244,8 @@ class FoundJob:
         agent: The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This
             field is not set for other jobs.
         flow: The job's limits, group and sequence, if it has any.
+        holds: Why the job is held, newest first, except that a question comes last. It is empty unless the
+            job is held.
     """
 
     id: str
@@ -1263,6 +1275,7 @@ class FoundJob:
     cost_usd: float
     agent: AgentPosition | None
     flow: Flow | None
+    holds: list[HoldInfo]
 
     @property
     def payload(self) -> Any:
@@ -1306,6 +1319,7 @@ def decode_found_job(message: search_pb2.JobSummary) -> FoundJob:
         cost_usd=message.cost_usd,
         agent=decode_agent_position(message.agent) if message.HasField("agent") else None,
         flow=decode_flow(message.flow) if message.HasField("flow") else None,
+        holds=[decode_hold_info(item) for item in message.holds],
     )
 
 
@@ -1340,6 +1354,44 @@ def decode_agent_position(message: worker_pb2.AgentState) -> AgentPosition:
         iteration_timeout=message.iteration_timeout or None,
         iteration=message.iteration,
         total_cost_usd=message.total_cost_usd,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class HoldInfo:
+    """One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
+
+    Attributes:
+        id: The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if
+            the job is revised, runs again after it has finished, or asks another question, it gets a hold with a
+            new ID.
+        kind: What has put the job on hold.
+        reason: The question, or the reason for the hold. It can be empty.
+        step: The name of the step, for the kinds `question` and `reservation`.
+        policy: The name of the approval policy, for the kind `policy`.
+        amount_usd: The amount in US dollars that an approval lets the step reserve, for the kind
+            `reservation`.
+        created_at: When the hold began.
+    """
+
+    id: str
+    kind: HoldKind
+    reason: str | None
+    step: str | None
+    policy: str | None
+    amount_usd: float
+    created_at: datetime | None
+
+
+def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
+    return HoldInfo(
+        id=message.id,
+        kind=convert.enum_word(hold_pb2.HoldKind, "HOLD_KIND_", message.kind),
+        reason=message.reason or None,
+        step=message.step or None,
+        policy=message.policy or None,
+        amount_usd=message.amount_usd,
+        created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
     )
 
 
@@ -3272,7 +3324,7 @@ class JobInfo(Generic[Result]):
         failed_at: When the job last failed or moved to the `dead` state.
         errors: The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
         agent: The limits, current iteration and cost of an agent job. This field is not set for other jobs.
-        hold_reason: Why the job was held for approval. It is empty if the job was not held.
+        hold_reason: The reason of the job's first hold. It is empty unless the job is held.
         fence: The fencing token of the current lease, or None if the job is not leased.
         cancelled_at: When the job was cancelled.
         revision_note: The note from the reviewer who last rejected the job or sent it back for revision. For
@@ -3299,6 +3351,8 @@ class JobInfo(Generic[Result]):
             is one.
         suspended: True while the job is waiting for its steps, such as a sleep or a child job, without
             occupying a worker.
+        holds: Why the job is held, newest first, except that a question comes last. A finished job lists the
+            holds that still need a decision, which hold it again if it is retried.
     """
 
     id: str
@@ -3350,6 +3404,7 @@ class JobInfo(Generic[Result]):
     step_count: int
     parent_step: str | None
     suspended: bool
+    holds: list[HoldInfo]
 
     @property
     def payload(self) -> Any:
@@ -3429,6 +3484,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         step_count=message.step_count,
         parent_step=message.parent_step or None,
         suspended=message.suspended,
+        holds=[decode_hold_info(item) for item in message.holds],
     )
 
 

@@ -78,7 +78,8 @@ class Steps:
             function: Takes a `StepRun` or no argument, and must not use other steps. It is called on the event loop,
                 and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
             returns: The result's type. Default: the function's return annotation, or else plain JSON values.
-            reserve_usd: Reserves this many US dollars in the job's budgets before the function runs.
+            reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
+                reports no usage, the whole amount is charged, even if it fails.
 
         Raises:
             StepFailed: The function failed in the last attempt or raised `Discard`, or a budget rejected the step.
@@ -131,7 +132,8 @@ class Steps:
         """Asks a person, who answers in the dashboard or with `approve` or `reject`. The job continues either way.
 
         Args:
-            question: The text that the person sees, with 1 to 4,096 bytes.
+            question: The text that the person sees, with 1 to 4,096 bytes. If a replay asks a different question under
+                the same name, the attempt fails with `STEP_CHANGED`.
             timeout: How long to wait for an answer. Default: 366 days.
         """
         with _naming(name):
@@ -273,7 +275,9 @@ class Steps:
             if timeout is not None:  # A duration that is computed from the clock can be negative in a replay.
                 length = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
                 fill(wait, timeout_ms=millis("the duration", max(length, 0)))
-        await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)]))
+        [record] = await self._on_loop(execution.open([pb.StepWrite(name=name, wait=wait)]))
+        if record.question != wait.question:
+            await self._on_loop(execution.halt(step_error("STEP_CHANGED", name, _question_change(record, wait))))
         [record] = await self._on_loop(execution.join([name]))
         return _completed(record)
 
@@ -284,6 +288,13 @@ class Steps:
         except ValueError as error:
             problem = f"has a stored value that does not fit the type {codec.type_name}: {error}"
         return await self._on_loop(self._context.start().halt(step_error("STEP_CHANGED", record.name, problem)))
+
+
+def _question_change(record: pb.StepRecord, wait: pb.StepWait) -> str:
+    if record.question and wait.question:
+        return "was recorded with another question. Values in a question must come from the payload or an earlier step."
+    old, new = ("an approval" if question else "a wait" for question in (record.question, wait.question))
+    return f"was recorded as {old}, but is now {new}. Give the new step another name."
 
 
 def _completed(record: pb.StepRecord) -> pb.StepRecord:

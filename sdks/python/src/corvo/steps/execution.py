@@ -129,9 +129,13 @@ class Execution:
     async def abandon_run(self, name: str, run: pb.StepOutcome, verdict: Outcome | None = None) -> None:
         """Leaves a step unfinished, and reports what its function has spent."""
         version, _ = self._running.pop(name)
-        if run.HasField("usage") or self._journal.records.get(name).reserved_usd:
-            self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
         self.verdict = self.verdict or verdict
+        if run.HasField("usage"):
+            self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=run.usage))
+        elif not self.verdict and (usd := self._journal.records.get(name).reserved_usd):
+            # The server charges an unreported reservation when the attempt ends. But a handler that has cancelled the
+            # function goes on, and its next reservation must not have to wait for this one.
+            self._journal.submit(pb.StepWrite(name=name, after_version=version, settle=UsageReport(cost_usd=usd)))
         self._review()
 
     async def patched(self, name: str) -> pb.StepRecord:
