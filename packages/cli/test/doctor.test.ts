@@ -243,7 +243,7 @@ test("settings: every one that is wrong, by its flag; a directory that was named
 test("text that a tenant has written cannot steer the terminal or add a line", async () => {
   const message = "1 job died in queue a\u001b[2J\u009b2J\nok    forged";
   server.on("POST /api/v1/live", 200, { state: { attention: { items: [{ kind: "dying", message }] } } });
-  expect((await corvo("doctor")).out).toContain("1 job died in queue a [2J 2J ok    forged\n");
+  expect((await corvo("doctor")).out).toContain("1 job died in queue a [2J\\u009b2J ok    forged\n");
 });
 
 test.each([

@@ -43,7 +43,7 @@ let counter = 0;
 const unique = (name: string): string => `${name}-${++counter}`;
 
 /** Creates an agent job, runs some iterations of it, and then brings it into a state. */
-async function createJob(state: string, iterations: number): Promise<{ id: string; fence: string }> {
+async function createJob(state: string, iterations: number): Promise<{ id: string; fence: string; holdId?: string }> {
   const queue = unique("q");
   const id = await create(`enqueue ${queue} --agent-max-iterations 9`);
   const fetch = async () => /"fence":(\d+)/.exec((await corvo(["fetch", queue, "-o", "json"])).out)![1];
@@ -51,7 +51,8 @@ async function createJob(state: string, iterations: number): Promise<{ id: strin
   const fence = state === "pending" ? "0" : await fetch();
   const finish = { held: `hold ${id}`, completed: `ack ${id}`, dead: `fail ${id} timeout --final` }[state];
   if (finish) await create(finish);
-  return { id, fence };
+  const holdId = state === "held" ? JSON.parse((await corvo(["inspect", id])).out).holds[0].id : undefined;
+  return { id, fence, holdId };
 }
 
 async function createQueue(): Promise<string> {
@@ -110,7 +111,11 @@ async function runExample(example: string, moreFlags: readonly string[] = []): P
     const job =
       example.includes(exampleJob) || example.endsWith("ids.txt") ? await createJob(state, iterations) : undefined;
     let stdin = job?.id ?? "";
-    for (const part of example.replace(" < ids.txt", "").replace("--fence 7", `--fence ${job?.fence}`).split(" | ")) {
+    const line = example
+      .replace(" < ids.txt", "")
+      .replace("--fence 7", `--fence ${job?.fence}`)
+      .replace(/(?<=--hold-id )\w+/, (id) => job?.holdId ?? id);
+    for (const part of line.split(" | ")) {
       const [program, ...words] = shellWords(part);
       if (program === "echo") stdin = words[0];
       if (program !== "corvo") continue;

@@ -147,11 +147,17 @@ test("tasks ask only callers who may approve, and belong to the key that created
   await expect(operator.update(id, { [key]: { action: "accept", content: {} } })).rejects.toMatchObject({
     code: -32602,
   });
+  expect(key).toBe((await rest.get(`jobs/${id}`)).json.holds[0].id);
+  await operator.update(id, { hold_earlier: { action: "decline" } });
   await operator.update(id, { [key]: { action: "accept", content: { approve: true, note: "Go on" } } });
   expect((await rest.get(`jobs/${id}/steps`)).json.steps).toMatchObject([
     { approved: true, actor: "operator", note: "Go on" },
   ]);
-  await rest.take("research");
+  const { fence } = await rest.take("research");
+  const steps = [{ name: "more", call: { job: { queue: "research", payload: {} } } }];
+  await rest.post("steps", { updates: [{ job_id: id, fence, steps }] });
+  const child = await rest.take("research");
+  await expect(operator.cancel(child.job_id)).rejects.toMatchObject({ code: -32602 });
   await rest.post(`fail/${id}`, { error: "The paper is gone", final: true });
   expect(await operator.get(id)).toMatchObject({ status: "completed", result: { isError: true } });
 });

@@ -35,7 +35,8 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
     "received by step payment",
   );
   expect((await corvo(`signal ${id} late`)).out).toContain("kept until a step waits for it");
-  await corvo(`reject ${id} --step review --note "Not yet"`);
+  const [holdId] = /hold_\w+/.exec((await corvo(`steps ${id}`)).err)!;
+  await corvo(`reject ${id} --hold-id ${holdId} --note "Not yet"`);
   expect(await corvo(`steps ${id}`)).toMatchObject({
     out: expect.stringMatching(/rejected.*: Not yet/),
     err: "Unread signals: late\n",
@@ -46,6 +47,33 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
   expect((await corvo(`signal ${id} late`)).code).toBe(exitCodes.wrongState);
   await corvo(`retry ${id} --from-step review`);
   expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
+});
+
+test("a reviewer reads a question without its control characters, and copies the command that answers it", async () => {
+  const lease = await runningJob("refunds");
+  const id = lease.job_id;
+  const question = "Refund \u202e5\u009b\u001b[8m000?";
+  const steps = [{ name: "review", wait: { question } }];
+  await server.rest.post("steps", { updates: [{ ...lease, steps, suspend: { steps: ["review"] } }] });
+  const inspected = (await corvo(`inspect ${id}`)).out;
+  const [hold] = JSON.parse(inspected).holds;
+  expect(hold.reason).toBe(question);
+  expect(inspected).toContain("Refund \\u202e5\\u009b");
+  const approve = `approve ${id} --hold-id ${hold.id}`;
+  for (const command of ["explain", "steps", "logs", "wait --for held"]) {
+    const { out, err } = await corvo(`${command} ${id}`);
+    expect(out + err, command).toContain("Refund \\u202e5\\u009b");
+    expect(out + err, command).toContain(`corvo ${approve}`);
+    expect(out + err, command).not.toMatch(/[^\n -~]/);
+  }
+
+  const rejected = { code: exitCodes.wrongState, err: expect.stringContaining(`run: corvo explain ${id}`) };
+  expect(await corvo(`approve ${id}`)).toMatchObject(rejected);
+  await corvo(`hold ${id}`);
+  expect(await corvo(approve)).toMatchObject({ code: 0, err: expect.stringContaining("still held") });
+  expect(await corvo(approve)).toMatchObject(rejected);
+  expect(await corvo(`reject ${id} --revise --from-start --note again`)).toMatchObject({ code: 0, err: "" });
+  expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
 });
 
 test("logs joins streamed text, removes control characters, and follows a job until it finishes", async () => {

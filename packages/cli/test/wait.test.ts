@@ -94,10 +94,10 @@ test("a job that goes away while it is waited for: 9; one that never was: 3", as
 });
 
 test("the time is over: 6, and what to look at", async () => {
-  new MadeUpJob(jobA, "held", { hold_reason: "send 42 emails?" });
+  new MadeUpJob(jobA, "held", { holds: [{ id: "hold_1", kind: "question", reason: "send 42 emails?" }] });
   expect(await corvo(`wait ${jobA} --timeout 100ms`)).toMatchObject({
     code: 6,
-    err: `note: job ${jobA} is held: send 42 emails?; corvo approve ${jobA}\nerror: job ${jobA} is still not completed\nhint:  to find out why, run: corvo explain ${jobA}\n`,
+    err: `note: job ${jobA} is held\n  question: send 42 emails?\n    corvo approve ${jobA} --hold-id hold_1\nerror: job ${jobA} is still not completed\nhint:  to find out why, run: corvo explain ${jobA}\n`,
   });
   expect((await corvo(`wait ${jobA} --timeout 0 -q`)).code).toBe(6);
   expect(await corvo(`wait ${jobA}`, { interruptAfterMs: 50 })).toMatchObject({ code: 130 });

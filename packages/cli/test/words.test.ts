@@ -149,8 +149,18 @@ test("help about a topic; a word that is neither command nor topic is an error",
 
 test("held -o wide says why", async () => {
   server.on("POST /api/v1/jobs/search", 200, {
-    jobs: [{ id: "job_1", queue: "q", state: "held", hold_reason: "send 42 emails?" }],
+    jobs: [
+      {
+        id: "job_1",
+        queue: "q",
+        state: "held",
+        hold_reason: "send \u202e42 emails?",
+        holds: [{ id: "hold_1", kind: "question" }],
+      },
+    ],
     total: 1,
   });
-  expect((await corvo("held -o wide")).out).toBe("ID     QUEUE  STATE  REASON\njob_1  q      held   send 42 emails?\n");
+  expect((await corvo("held -o wide")).out).toBe(
+    "ID     QUEUE  STATE  HOLD    KIND      REASON\njob_1  q      held   hold_1  question  send \\u202e42 emails?\n",
+  );
 });

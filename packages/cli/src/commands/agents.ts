@@ -66,8 +66,10 @@ export const held: CommandSpec = {
   summary: "list jobs that are waiting for approval or held by a budget",
   watch: true,
   list: true,
-  examples: ["corvo held", "corvo held -o wide", "corvo held -o name | corvo approve -"],
-  notes: ["Use -o wide to see why each job is held. Then decide with corvo approve or corvo reject."],
+  examples: ["corvo held", "corvo held -o wide", "corvo held -o name | corvo explain -"],
+  notes: [
+    "Use -o wide to see each job's first hold, and pass its ID to corvo approve or corvo reject as --hold-id. corvo explain shows all of a job's holds, each with a command that you can copy.",
+  ],
   flags: [limitFlag(100)],
   run: (session, _args, flags) =>
     printPages<JobSummary>(session, flags, {
@@ -76,7 +78,9 @@ export const held: CommandSpec = {
         { title: "ID", value: (job) => job.id },
         { title: "QUEUE", value: (job) => job.queue },
         { title: "STATE", value: (job) => job.state },
-        { title: "REASON", value: (job) => job.hold_reason, wide: true, cut: true },
+        { title: "HOLD", value: (job) => job.holds?.[0]?.id, wide: true },
+        { title: "KIND", value: (job) => job.holds?.[0]?.kind, wide: true },
+        { title: "REASON", value: (job) => job.hold_reason, wide: true },
       ],
       plain: ({ id, queue, state }) => `${id}  ${queue}  ${state}`,
       empty: "No held jobs",

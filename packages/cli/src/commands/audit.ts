@@ -43,6 +43,7 @@ export const auditLog: CommandSpec = {
         { title: "STATUS", value: (row) => row.status_code },
         { title: "CALL", value: (row) => `${row.method} ${row.path}`, cut: true },
         { title: "NOTE", value: (row) => row.note ?? "", spare: true },
+        { title: "DECISION", value: (row) => row.decision ?? "", spare: true },
       ],
     });
   },

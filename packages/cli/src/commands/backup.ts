@@ -126,7 +126,7 @@ export const restore: CommandSpec = {
     "Restoring a full backup replaces all data on the server. You are asked to confirm, and scripts must pass --yes. The previous data is kept in the before-restore subdirectory of the server's data directory.",
     "Corvo verifies the whole file first, so a corrupt backup changes nothing. Use --dry-run to run only that check.",
     "The restored node becomes a single-node cluster. API keys that were revoked after the backup was taken become valid again.",
-    "Restoring a JSON export (from corvo backup --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again.",
+    "Restoring a JSON export (from corvo backup --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs that you include are imported as held.",
   ],
   async run(session, [path], flags) {
     if (!(await session.io.isFile(path))) throw new Failure(exitCodes.notFound, `there is no file ${path}`);

@@ -81,6 +81,10 @@ const verbs: Readonly<Record<string, string>> = {
 
 /** If the server rejected a request because of the job's state, adds a hint that lists the valid commands. */
 async function addStateHint(session: Session, id: string, rejection: ServerError): Promise<Failure> {
+  if (rejection.field === "hold_id" && rejection.exitCode === exitCodes.wrongState)
+    return new Failure(rejection.exitCode, rejection.message, {
+      hint: `to see what the job is waiting for now, and the --hold-id to pass, run: corvo explain ${id}`,
+    });
   if (rejection.reason !== "WRONG_STATE") return rejection;
   try {
     const { state } = (await session.client.call("getJob", { job_id: id })).body;

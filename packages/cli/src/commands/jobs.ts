@@ -5,6 +5,7 @@ import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import { jobIds } from "../input/jobs.js";
 import { guardQueueName } from "../input/queues.js";
+import { oneLine } from "../output/table.js";
 import { eachJob, onlyOneJob } from "./each-job.js";
 import { rpcCommand } from "./rpc-command.js";
 
@@ -20,6 +21,7 @@ export const retry = rpcCommand("retryJob", {
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue.",
     "A dead or cancelled job keeps its completed steps, and continues after them. Use --from-step or --from-start to run steps again.",
+    "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],
   success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
 });
@@ -33,11 +35,12 @@ export const reject = rpcCommand("rejectJob", {
     "corvo reject - < ids.txt",
   ],
   notes: [
-    "A rejected job becomes dead, and you can retry it later. With --revise, the job becomes pending again with a full set of attempts.",
-    "If a step has asked a question, the job continues instead, and its handler receives the rejection.",
+    "A rejected job becomes dead, and is held again if you retry it. With --revise, the job becomes pending again with a full set of attempts. It keeps its recorded steps unless you pass --from-step or --from-start.",
+    "To reject a question, pass the --hold-id that corvo explain shows with it. The job then continues, and its handler receives the rejection.",
   ],
-  prepare({ request: { revise, payload, checkpoint } }) {
+  prepare({ request: { revise, payload, checkpoint, from_step, from_start } }) {
     if (!revise && (payload || checkpoint)) throw usageFailure("--payload and --checkpoint need --revise");
+    if (!revise && (from_step || from_start)) throw usageFailure("--from-step and --from-start need --revise");
   },
   success: (_, { request }) => `Job ${request.job_id} ${request.revise ? "returned" : "rejected"}`,
 });
@@ -88,7 +91,7 @@ export const explain = rpcCommand("explainJob", {
     const c = session.colors;
     session.line(`${response.job_id}  ${response.queue}  ${c.bold(response.state)}`);
     for (const reason of response.reasons) {
-      session.line(`  ${reason.message}`);
+      session.line(`  ${oneLine(reason.message)}`);
       if (reason.detail && !reason.message.includes(reason.detail))
         session.line(c.dim(`    ${reason.detail.split("\n")[0]}`));
       if (reason.job_ids?.length) session.line(c.dim(`    ${reason.job_ids.join(" ")}`));

@@ -8,6 +8,7 @@ import { openOutput } from "../core/job-history.js";
 import type { Session } from "../core/session.js";
 import { singleJobId } from "../input/jobs.js";
 import { integerFlag } from "../input/values.js";
+import { approveCommand } from "../output/holds.js";
 import { oneLine } from "../output/table.js";
 
 const exampleId = "job_18a3f7c2e41b9a000000000c41";
@@ -28,7 +29,7 @@ export const logs: CommandSpec = {
     const step = flagValue(flags, "step");
     const id = await singleJobId(session, job);
     const interrupted = session.io.interruption();
-    const printer = new OutputPrinter(session);
+    const printer = new OutputPrinter(session, id);
     for await (const json of entriesOf(session, id, { after, follow: flags.follow === true }, interrupted)) {
       const entry: OutputEntry = JSON.parse(json);
       const isSelected = step === undefined || entry.step === step || entry.kind === "gap";
@@ -68,7 +69,10 @@ class OutputPrinter {
   private streamingStep: string | undefined;
   private readonly stepsWithText = new Set<string>();
 
-  constructor(private readonly session: Session) {}
+  constructor(
+    private readonly session: Session,
+    private readonly jobId: string,
+  ) {}
 
   print(entry: OutputEntry): void {
     const { kind, reset, step = "" } = entry;
@@ -76,7 +80,7 @@ class OutputPrinter {
       this.finishLine();
       this.session.io.stdout(this.prefix(entry));
     }
-    if (kind !== "text") return this.session.line(printable(describe(entry)));
+    if (kind !== "text") return this.session.line(printable(describe(this.jobId, entry)));
     if (reset && this.stepsWithText.has(step)) this.session.io.stdout(this.session.colors.dim("(started again) "));
     this.stepsWithText.add(step);
     this.streamingStep = step;
@@ -97,11 +101,12 @@ class OutputPrinter {
   }
 }
 
-function describe({ kind, text, data, state, seq }: OutputEntry): string {
+function describe(jobId: string, { kind, text, data, state, seq, hold_id }: OutputEntry): string {
+  if (kind === "question" && hold_id) return `${oneLine(text ?? "")}  (${approveCommand(jobId, hold_id)})`;
   if (kind === "end") return `The job is ${state}.`;
   if (kind === "gap") return `The entries up to number ${seq} are no longer stored.`;
   return [text, JSON.stringify(data)].filter(Boolean).join(" ");
 }
 
-/** Keeps line breaks and tabs, and removes the other control characters, with which a job could control the terminal. */
+/** Keeps line breaks and tabs, and replaces the other control characters, with which a job could control the terminal. */
 const printable = (text: string): string => text.replace(/[^\n\t]+/g, oneLine);

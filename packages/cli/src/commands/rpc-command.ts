@@ -151,12 +151,13 @@ async function readJobs({ session, request, flags }: Invocation, given: readonly
     throw usageFailure("the job IDs and a flag cannot both come from standard input", "pass the flag's value as @file");
   const ids = isVariadic ? await jobIds(session, given) : [await singleJobId(session, given[0])];
   onlyOneJob(ids, request.fence, "--fence");
+  onlyOneJob(ids, request.hold_id, "--hold-id");
   onlyOneJob(ids, request.request_id, "--request-id");
   return ids;
 }
 
 async function printResponse<M extends MethodName>(
-  { rowsField, isRead }: Method,
+  { rowsField, isRead, fields }: Method,
   command: RpcCommand<M>,
   response: ApiResponse<Responses[M]>,
   subject: string,
@@ -173,6 +174,9 @@ async function printResponse<M extends MethodName>(
   else if (command.success === undefined || (session.outputJson && !ignoresOutputJson))
     printOne(session, response, name, print);
   else session.printChange(response, name, command.success(response.body, invocation));
+  const isDecision = fields.some((field) => field.name === "hold_id");
+  if (isDecision && valueAt(response.body, "status") === "held")
+    session.note(`note: the job is still held for another reason; to see it, run: corvo explain ${subject}`);
   await command.after?.(response.body, invocation);
 }
 

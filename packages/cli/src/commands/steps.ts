@@ -5,6 +5,7 @@ import { type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
 import { readSteps } from "../core/job-history.js";
 import { singleJobId } from "../input/jobs.js";
 import { readJson } from "../input/json-input.js";
+import { describeHold } from "../output/holds.js";
 import { printList } from "../output/listing.js";
 import { oneLine } from "../output/table.js";
 import { shortDuration } from "../text/format.js";
@@ -20,7 +21,8 @@ export const steps: CommandSpec = {
   examples: [`corvo steps ${exampleId}`, `corvo steps ${exampleId} -o wide`],
   notes: ["To run a finished job again from one of its steps, use corvo retry --from-step."],
   async run(session, [job]) {
-    const response = await readSteps(session.client, await singleJobId(session, job));
+    const jobId = await singleJobId(session, job);
+    const response = await readSteps(session.client, jobId);
     printList<StepRecord>(session, response, {
       rowsField: "steps",
       empty: "No steps",
@@ -39,6 +41,8 @@ export const steps: CommandSpec = {
         },
       ],
     });
+    for (const { state, hold_id: id, question: reason } of response.body.steps)
+      if (state === "open" && id) session.note(describeHold(jobId, { id, kind: "question", reason }));
     const unread = response.body.unread_signals.map(({ name }) => name);
     if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
   },

@@ -5,6 +5,7 @@ import { type CommandSpec, durationFlagMs, flagValue } from "../core/command.js"
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Io } from "../core/io.js";
 import type { Session } from "../core/session.js";
+import { escapeControls } from "../text/controls.js";
 import { type Action, menuOf, menuPressed, perform } from "../top/actions.js";
 import { type Snapshot, Watcher } from "../top/data.js";
 import { type Display, frame, type ViewState, visibleQueues } from "../top/frame.js";
@@ -193,7 +194,7 @@ class Screen {
   draw(lines: readonly string[]): void {
     let out = "";
     lines.forEach((line, i) => {
-      if (line !== this.drawn[i]) out += `${csi}${i + 1};1H${line}${csi}0m${csi}K`;
+      if (line !== this.drawn[i]) out += `${csi}${i + 1};1H${escapeControls(line)}${csi}0m${csi}K`;
     });
     if (lines.length < this.drawn.length) out += `${csi}${lines.length + 1};1H${csi}J`;
     this.drawn = lines;

@@ -8,6 +8,7 @@ import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import { failureText, type Session } from "../core/session.js";
 import { jobIds, jobsNote } from "../input/jobs.js";
 import { deadlineMs, jobStates, parseChoice } from "../input/values.js";
+import { describeHold } from "../output/holds.js";
 import { unescapeHtmlCharacters } from "../text/json.js";
 
 /** The maximum number of jobs whose events are followed. If there are more, they are only polled. */
@@ -25,8 +26,8 @@ interface Waiting {
   until: string;
   met: number;
   failures: Failure[];
-  /** The held jobs that the user has already been told about. */
-  reportedHeld: Set<string>;
+  /** The IDs of the holds that the user has already been told about. */
+  reportedHolds: Set<string>;
 }
 
 export const wait: CommandSpec = {
@@ -59,7 +60,7 @@ export const wait: CommandSpec = {
     const timeout = flagValue(flags, "timeout");
     const endMs = deadlineMs(session, timeout);
     const ids = await jobIds(session, args);
-    const waiting: Waiting = { ids: new Set(ids), until, met: 0, failures: [], reportedHeld: new Set() };
+    const waiting: Waiting = { ids: new Set(ids), until, met: 0, failures: [], reportedHolds: new Set() };
     return await waitFor(session, waiting, endMs);
   },
 };
@@ -74,7 +75,7 @@ export async function waitForCompletion(
   const endMs = deadlineMs(session, timeout);
   return await waitFor(
     session,
-    { ids: new Set([id]), until: "completed", met: 0, failures: [], reportedHeld: new Set(), print },
+    { ids: new Set([id]), until: "completed", met: 0, failures: [], reportedHolds: new Set(), print },
     endMs,
   );
 }
@@ -124,12 +125,16 @@ async function checkJob(session: Session, waiting: Waiting, id: string, first: b
     );
   }
   const job = JSON.parse(response) as Job;
+  if (job.state === "held") reportHolds(session, waiting, job);
   if (job.state === waiting.until || (waiting.until === "finished" && finalStates.includes(job.state)))
     return reportSuccess(session, waiting, job, response);
   if (finalStates.includes(job.state)) return reportFailure(session, waiting, id, failureOf(job, waiting.until));
-  if (job.state === "held" && !waiting.reportedHeld.has(id)) {
-    waiting.reportedHeld.add(id);
-    session.note(`note: job ${id} is held${job.hold_reason ? `: ${job.hold_reason}` : ""}; corvo approve ${id}`);
+}
+
+function reportHolds(session: Session, { reportedHolds }: Waiting, { id, holds = [] }: Job): void {
+  for (const hold of holds) {
+    if (!reportedHolds.has(hold.id)) session.note(`note: job ${id} is held\n${describeHold(id, hold)}`);
+    reportedHolds.add(hold.id);
   }
 }
 

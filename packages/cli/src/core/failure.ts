@@ -89,7 +89,7 @@ const byReason: Readonly<Record<string, number>> = {
   ...classOf(exitCodes.usage, "INVALID_BUDGET INVALID_PERIOD INVALID_POLICY INVALID_STEP_STATUS INVALID_WEBHOOK"),
   ...classOf(exitCodes.notFound, "NOT_FOUND"),
   ...classOf(exitCodes.notAllowed, "UNAUTHENTICATED FORBIDDEN"),
-  ...classOf(exitCodes.wrongState, "WRONG_STATE STALE_FENCE SCOPE_CHANGED ALREADY_EXISTS"),
+  ...classOf(exitCodes.wrongState, "WRONG_STATE STALE_FENCE STALE_HOLD SCOPE_CHANGED ALREADY_EXISTS"),
   ...classOf(exitCodes.unreachable, "OVERLOADED QUEUE_FULL TOO_MANY_STREAMS BEHIND UNAVAILABLE VIEW_UNAVAILABLE"),
   ...classOf(exitCodes.unreachable, "NOT_LEADER SHUTTING_DOWN OUTCOME_UNKNOWN"),
   ...classOf(exitCodes.limit, "PAYLOAD_TOO_LARGE BUDGET_EXCEEDED QUOTA_EXCEEDED RATE_LIMITED DISK_FULL MEMORY_FULL"),

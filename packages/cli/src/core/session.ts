@@ -2,6 +2,7 @@
 // prompting that respect those flags. This file also prints the error of a command that has failed.
 
 import pc from "picocolors";
+import { escapeControls } from "../text/controls.js";
 import { age } from "../text/format.js";
 import { indentJson, unescapeHtmlCharacters } from "../text/json.js";
 import { yamlOf } from "../text/yaml.js";
@@ -120,9 +121,10 @@ export class Session {
     this.opened?.close();
   }
 
-  /** A line of data on stdout. */
+  /** Prints a line to standard output. It escapes control characters, except in a pipe with a format for programs. */
   line(text: string): void {
-    this.io.stdout(`${text}\n`);
+    const isForPeople = this.output === "table" || this.output === "wide" || this.io.stdoutIsTty;
+    this.io.stdout(`${isForPeople ? escapeControls(text) : text}\n`);
   }
 
   /** Prints each text on its own line. */
@@ -137,11 +139,11 @@ export class Session {
 
   /** Prints a note to standard error, unless -q was passed. */
   note(text: string): void {
-    if (!this.quiet) this.io.stderr(`${text}\n`);
+    if (!this.quiet) this.io.stderr(`${escapeControls(text)}\n`);
   }
 
   hint(text: string): void {
-    if (!this.quiet) this.io.stderr(`${this.errorColors.cyan("hint:")}  ${text}\n`);
+    this.note(`${this.errorColors.cyan("hint:")}  ${text}`);
   }
 
   /** The server's response, byte for byte. */
@@ -223,7 +225,7 @@ export class Session {
       );
     }
     const place = production ? `${this.errorColors.red(`[${production}]`)} ` : "";
-    if (/^y(es)?$/i.test((await this.io.ask(`${place}${question} [y/N] `)).trim())) return true;
+    if (/^y(es)?$/i.test((await this.io.ask(`${place}${escapeControls(question)} [y/N] `)).trim())) return true;
     this.note("nothing was changed");
     return false;
   }
@@ -263,11 +265,8 @@ export function printFailure(io: Io, error: unknown, flags: CommonFlags): number
 export function failureText(failure: Failure, colors: Colors): string {
   const lines = [`${colors.red("error:")} ${failure.message}`, ...failure.detail];
   if (failure.hint) lines.push(`${colors.cyan("hint:")}  ${failure.hint}`);
-  return lines.map((line) => `${line.replace(controlCharacters, " ")}\n`).join("");
+  return lines.map((line) => `${escapeControls(line)}\n`).join("");
 }
-
-// biome-ignore lint/suspicious/noControlCharactersInRegex: a server's text must not steer the terminal
-const controlCharacters = /[\u0000-\u0009\u000b-\u001a\u001c-\u001f\u007f-\u009f]+/g;
 
 /** Splits the value of `--fields`, such as `id,state,tags.tenant`. */
 function fieldPaths(text: string | undefined): readonly string[] | undefined {

@@ -25,6 +25,7 @@ import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Io } from "../core/io.js";
 import { readSteps } from "../core/job-history.js";
 import { readJson } from "../input/json-input.js";
+import { escapeControls } from "../text/controls.js";
 import { operatorToolNames } from "./operator-tools.js";
 import { errorResult, failureResult, textResult } from "./results.js";
 
@@ -138,8 +139,8 @@ export class JobTaskStore implements TaskStore {
     if (job.state === "completed" || job.state === "dead")
       return { ...task, status: "completed", result: resultOf(job) };
     const inputRequests: InputRequests = {};
-    for (const { key, message } of await this.answerableQuestions(job))
-      inputRequests[key] = {
+    for (const { holdId, message } of await this.answerableQuestions(job))
+      inputRequests[holdId] = {
         method: "elicitation/create",
         params: { mode: "form", message, requestedSchema: answerForm },
       };
@@ -153,11 +154,16 @@ export class JobTaskStore implements TaskStore {
     if (job === undefined) return false;
     const answers = z.record(z.string(), answer).safeParse(responses);
     if (!answers.success) throw new ProtocolError(ProtocolErrorCode.InvalidParams, z.prettifyError(answers.error));
-    for (const { key, step } of await this.answerableQuestions(job)) {
-      const given = answers.data[key];
+    // The key of a form is the ID of its question, so an answer to an earlier question matches none of these.
+    for (const { holdId } of await this.answerableQuestions(job)) {
+      const given = answers.data[holdId];
       if (given === undefined || given.action === "cancel") continue; // Dismissing the form is not a decision.
       const content = given.action === "accept" ? given.content : undefined;
-      await this.client.call(content?.approve ? "approveJob" : "rejectJob", { job_id: id, step, note: content?.note });
+      await this.client.call(content?.approve ? "approveJob" : "rejectJob", {
+        job_id: id,
+        hold_id: holdId,
+        note: content?.note,
+      });
     }
     return true;
   }
@@ -177,6 +183,7 @@ export class JobTaskStore implements TaskStore {
   private async findJob(id: string): Promise<Job | undefined> {
     if (!/^job_\w+$/.test(id)) return undefined;
     const job = (await this.client.call("getJob", { job_id: id }).catch(ignoring(exitCodes.notFound)))?.body;
+    if (job?.parent_id) return undefined; // A child inherits the tags of its parent, but is not a task.
     const tags: TaskTags = job?.tags ?? {};
     const isTask = this.tools.some(({ name, queue }) => name === tags.mcp_tool && queue === job?.queue);
     return isTask && tags.mcp_caller === (await this.caller()) ? job : undefined;
@@ -191,12 +198,7 @@ export class JobTaskStore implements TaskStore {
     if (open.length === 0) return [];
     const { capabilities } = (await this.client.call("whoAmI")).body;
     if (!capabilities.some(({ method, allowed }) => allowed && method.endsWith("ApproveJob"))) return [];
-    // A retry asks a question again, and the time keeps an answer to the old question from applying to the new one.
-    return open.map(({ name, question = "", started_at }) => ({
-      key: `${name}@${started_at}`,
-      step: name,
-      message: question,
-    }));
+    return open.map(({ hold_id = "", question = "" }) => ({ holdId: hold_id, message: escapeControls(question) }));
   }
 }
 

@@ -1,6 +1,7 @@
 // Prints aligned tables that adapt to the width of the terminal.
 
 import type { Session } from "../core/session.js";
+import { escapeControls } from "../text/controls.js";
 
 export interface Column<Row> {
   title: string;
@@ -77,10 +78,10 @@ function cutLastColumn<Row>(columns: readonly Column<Row>[], cells: string[][], 
   for (const line of cells) if (line[last].length > room) line[last] = `${line[last].slice(0, room - 1)}…`;
 }
 
-/** Replaces control characters, so that data can neither steer the terminal nor break a line. */
+/** Replaces or escapes control characters, so that data can neither steer the terminal nor break a line. */
 export function oneLine(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is replaced
-  return text.replace(/[\u0000-\u001f\u007f-\u009f]+/g, " ");
+  return escapeControls(text.replace(/[\u0000-\u001f]+/g, " "));
 }
 
 /** The characters that take two columns on a terminal, which are East Asian characters and emoji. */
