@@ -116,7 +116,7 @@ it("approves some selected jobs and rejects others, with a slow spinner if motio
     await page.getByRole("heading", { name: `${action} 2 jobs` }).waitFor();
   };
   let turn: string | undefined;
-  await page.route("**/Bulk", async (route) => {
+  await page.route("**/ApproveJob", async (route) => {
     turn ??= await page.locator("dialog .spin").evaluate((spin) => getComputedStyle(spin).animationDuration);
     await route.continue();
   });
@@ -125,8 +125,10 @@ it("approves some selected jobs and rejects others, with a slow spinner if motio
   expect(await states()).toEqual(["pending", "pending", "held", "held", "held"]);
   expect(turn).toBe("4s");
   await chooseFor(ids.slice(2, 4), "Reject");
+  for (const verb of ["approve", "hold"]) await server.rest.post(`jobs/${ids[3]}/${verb}`);
   await confirm(page);
-  expect(await states()).toEqual(["pending", "pending", "dead", "dead", "held"]);
+  await page.locator(".toast").getByText("1 job rejected, 1 skipped").waitFor();
+  expect(await states()).toEqual(["pending", "pending", "dead", "held", "held"]);
 });
 
 it("tests, switches off and deletes a webhook, and deletes a budget", async () => {

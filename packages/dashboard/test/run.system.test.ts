@@ -134,8 +134,8 @@ it("shows questions with their deadlines in the inbox, and never swaps the one t
   await page.getByRole("link", { name: /Send a refund\?.*2h \d+m left/ }).waitFor();
   await page.getByText(/times out in 2h/).waitFor();
   await expectAccessible(page);
-  await server.rpc.job.approveJob({ jobId: job.id, step: "refund" });
-  await page.getByRole("button", { name: "Next" }).click();
+  await server.rpc.job.approveJob({ jobId: job.id, holdId: (await stepsOf(job.id))[0].hold_id });
+  await page.getByRole("button", { name: "Review the new hold" }).click();
   await page.getByRole("heading", { name: "Send a voucher?" }).waitFor();
   await page.getByRole("button", { name: "Reject" }).click();
   await page.getByText("No jobs are waiting for approval").waitFor();
@@ -152,4 +152,17 @@ it("shows a reservation on its step and on the budget", async () => {
   await page.getByText("running, $1.25 reserved").waitFor();
   await page.getByRole("link", { name: "Cost and budgets" }).click();
   await page.getByRole("cell", { name: "$1.25" }).waitFor();
+});
+
+it("lets a reviewer choose which steps of a job run again", async () => {
+  const job = await start("revised");
+  for (const name of ["research", "draft"]) await job.record([{ name, run: { result: 1 } }]);
+  await server.rest.post(`jobs/${job.id}/hold`);
+  const { page } = await open(`${server.url}/ui/inbox?job=${job.id}`);
+  await page.getByLabel("Note for the agent").fill("Shorter, please");
+  await page.getByRole("button", { name: "Send back" }).click();
+  await page.getByLabel("Steps to run again").selectOption({ label: "From “draft”" });
+  await page.getByRole("dialog").getByRole("button", { name: "Send back" }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  expect(await stepsOf(job.id)).toMatchObject([{ name: "research" }]);
 });

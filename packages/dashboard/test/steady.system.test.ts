@@ -29,6 +29,25 @@ it("puts no other job under Approve when another user decides the open one", asy
   expect(await approve.count()).toBe(0);
 });
 
+it("does not apply a decision to a hold that has replaced the one on screen", async () => {
+  const id = await server.rest.add("asks");
+  await server.rest.post(`jobs/${id}/hold`);
+  const { page } = await open(`${server.url}/ui/jobs/${id}`);
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  await button("Reject").click();
+  for (const verb of ["approve", "hold"]) await server.rest.post(`jobs/${id}/${verb}`);
+  await page.getByText("Review the new hold").waitFor();
+  await button("Reject job").click();
+  await page.locator(".toast").getByText("Your decision is out of date").waitFor();
+  expect((await server.rest.job(id)).state).toBe("held");
+
+  await page.locator("[data-cancel]").click();
+  expect(await button("Approve").count()).toBe(0);
+  await button("Review the new hold").click();
+  await button("Approve").click();
+  await page.locator(".toast").getByText("Approved. The job will continue").waitFor();
+});
+
 async function die(error: string): Promise<void> {
   await server.rest.add("mail", { max_retries: 1 });
   const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["mail"], workerId: "w" });
@@ -126,6 +145,7 @@ it("shows a request of any shape as it is, and only while it holds the job", asy
   expect(await page.locator("main").textContent()).not.toMatch(/\u202e|\p{M}{5}/u);
   await rest.post(`jobs/${id}/reject`, { revise: true, note: "no", payload: { do: "drop", what: "all" } });
   await rest.post(`jobs/${id}/hold`);
+  await page.getByRole("button", { name: "Review the new hold" }).click();
   await page.locator(".decision .json").getByText('"drop"').waitFor();
   await page.getByRole("heading", { name: "Why this job is held" }).waitFor();
   expect(faults).toEqual([]);

@@ -17,6 +17,10 @@ export interface ErrorDescription {
 /** Friendlier texts for common reasons. All other errors show the server's message. */
 const sentences: Readonly<Record<string, readonly [title: string, next: string]>> = {
   SCOPE_CHANGED: ["The jobs have changed since the preview.", "Close this dialog and preview them again."],
+  STALE_HOLD: [
+    "Your decision is out of date, and was not applied.",
+    "Someone has already decided, or the job has changed. Review it again.",
+  ],
   NOT_LEADER: ["The cluster has no leader.", "You can view data, but changes are rejected until a leader is elected."],
   OUTCOME_UNKNOWN: ["The server did not respond.", "The change may have been applied, so check before you retry."],
   UNAVAILABLE: ["Cannot reach the server.", "The dashboard will reconnect automatically."],

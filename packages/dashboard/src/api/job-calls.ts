@@ -1,6 +1,6 @@
 // The API calls that change one job.
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
-import { call } from "./call.js";
+import { type Call, call } from "./call.js";
 import { corvo, flag, quoted } from "./shell.js";
 
 const { method } = JobService;
@@ -11,18 +11,27 @@ export const cancel = (jobId: string, note = "") =>
   call(method.cancelJob, { jobId, note }, corvo("cancel", jobId, ...flag("note", note)));
 export const hold = (jobId: string, note = "") =>
   call(method.holdJob, { jobId, note }, corvo("hold", jobId, ...flag("note", note)));
-export const approve = (jobId: string, note = "") =>
-  call(method.approveJob, { jobId, note }, corvo("approve", jobId, ...flag("note", note)));
-/**
- * Returns the call that rejects a job. With `revise`, the job goes back to its worker with the note instead of becoming
- * dead.
- */
-export const reject = (jobId: string, note: string, revise = false) =>
-  call(
-    method.rejectJob,
-    { jobId, note, revise },
-    corvo("reject", jobId, ...flag("revise", revise), ...flag("note", note)),
-  );
+/** Returns the call that approves or rejects a hold or a question. `holdId` must be the ID of what the user has seen. */
+export function decide(verb: "approve" | "reject", jobId: string, holdId: string, note = ""): Call<{ status: string }> {
+  const input = { jobId, holdId, note };
+  const command = corvo(verb, jobId, ...flag("hold-id", holdId), ...flag("note", note));
+  return verb === "approve" ? call(method.approveJob, input, command) : call(method.rejectJob, input, command);
+}
+/** Returns the call that sends a held job back to its worker with a note. */
+export function revise(
+  jobId: string,
+  holdId: string,
+  note: string,
+  from: { fromStep?: string; fromStart?: boolean } = {},
+) {
+  const flags = [
+    ...flag("hold-id", holdId),
+    ...flag("from-step", from.fromStep),
+    ...flag("from-start", from.fromStart),
+  ];
+  const command = corvo("reject", jobId, ...flag("revise", true), ...flags, ...flag("note", note));
+  return call(method.rejectJob, { jobId, holdId, note, revise: true, ...from }, command);
+}
 export const move = (jobId: string, queue: string) =>
   call(method.moveJob, { jobId, queue }, corvo("move", jobId, queue || "QUEUE"));
 export const remove = (jobId: string) => call(method.deleteJob, { jobId }, corvo("delete", jobId));

@@ -4,16 +4,10 @@ import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type Call, call } from "./call.js";
 import { corvo, flag } from "./shell.js";
 
-const { approveJob, rejectJob, retryJob } = JobService.method;
+const { retryJob } = JobService.method;
 
 export const signal = (jobId: string, name: string, valueJson: string) =>
   call(StepService.method.signalJob, { jobId, name, valueJson }, corvo("signal", jobId, name || "NAME", valueJson));
-
-/** Returns the call that answers the question of one step. */
-export function answer(jobId: string, step: string, approved: boolean, note = ""): Call {
-  const command = corvo(approved ? "approve" : "reject", jobId, ...flag("step", step), ...flag("note", note));
-  return approved ? call(approveJob, { jobId, step, note }, command) : call(rejectJob, { jobId, step, note }, command);
-}
 
 /** Returns the call that retries a job from a step, or from the start if no step is given. */
 export function retryFrom(jobId: string, fromStep?: string): Call {

@@ -1,14 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { ApprovalPolicySchema } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { expect, it } from "vitest";
 import { approvalDeadlineText, approvalDueMs } from "./approval-deadline.js";
 
 const job = create(JobSummarySchema, {
   queue: "mail",
-  holdReason: "approval policy matched: look",
-  heldAt: timestampFromMs(5000),
+  holds: [{ kind: HoldKind.POLICY, policy: "look", createdAt: timestampFromMs(5000) }],
 });
 const policy = (answerWithinSeconds: number, more: object = {}) =>
   create(ApprovalPolicySchema, { name: "look", enabled: true, mode: "all", answerWithinSeconds, ...more });

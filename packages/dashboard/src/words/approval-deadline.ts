@@ -1,5 +1,6 @@
 // Calculates and formats the deadline for approving a held job.
 import type { ApprovalPolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { age } from "./numbers.js";
 import { msOf } from "./time.js";
@@ -9,12 +10,13 @@ import { msOf } from "./time.js";
  * first, which is the order in which the server checks them.
  */
 export function approvalDueMs(job: JobSummary, policies: readonly ApprovalPolicy[]): number | undefined {
-  const heldMs = msOf(job.heldAt);
+  const hold = job.holds.find(({ kind }) => kind === HoldKind.POLICY);
+  const heldMs = msOf(hold?.createdAt);
   if (heldMs === undefined) return undefined;
   // Names are not unique.
   const policy = policies.find(
     ({ name, enabled, mode, queue, createdAt }) =>
-      job.holdReason === `approval policy matched: ${name}` &&
+      hold?.policy === name &&
       enabled &&
       (msOf(createdAt) ?? 0) <= heldMs &&
       (mode === "any" || queue === "" || queue === job.queue),

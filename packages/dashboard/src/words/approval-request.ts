@@ -6,7 +6,7 @@ import { limitReached, payloadText } from "./why.js";
 /** Returns a title that says what a held job is asking for. */
 export function approvalRequestText(job: JobSummary): string {
   const text = job.holdReason || summaryOf(job.payloadJson) || payloadText(job.payloadJson) || job.id;
-  const limit = limitReached(text);
+  const limit = limitReached(job);
   if (limit !== undefined) return `Continue ${limit}`;
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,6 +1,7 @@
 // The wording for each type of event.
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { StateName } from "./states.js";
+import { objectOf } from "./untrusted.js";
 
 /** An event as a sentence: what happened, and details. */
 export interface EventWords {
@@ -21,6 +22,7 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   held: ["Held", "held"],
   approved: ["Approved", "completed"],
   rejected: ["Rejected", "dead"],
+  revised: ["Sent back", "pending"],
   progress: ["Progress", "active"],
   moved: ["Moved", "pending"],
   deleted: ["Deleted", "cancelled"],
@@ -38,14 +40,22 @@ const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>
   batch_completed: ["Batch completed", "completed"],
 };
 
-export function eventWords({ type, attempt, workerId, actor, reason }: SubscribeEvent): EventWords {
+const holdEvents = ["held", "approved", "rejected", "revised"];
+
+export function eventWords({ type, attempt, workerId, actor, reason, dataJson }: SubscribeEvent): EventWords {
   const [word, tone] = titles[type] ?? [type.replaceAll("_", " "), "pending" as const];
   const title = /^[a-z]/.test(word)
     ? attempt > 0 && titles[type]
       ? `Attempt ${attempt} ${word}`
       : capital(word)
     : word;
-  const detail = [workerId && `on ${workerId}`, actor && `by ${actor}`, reason.split("\n", 1)[0]];
+  const { hold_id, kind } = (holdEvents.includes(type) && objectOf(dataJson)) || {};
+  const detail = [
+    hold_id && `${String(kind).replaceAll("_", " ")} hold`,
+    workerId && `on ${workerId}`,
+    actor && `by ${actor}`,
+    reason.split("\n", 1)[0],
+  ];
   return { title, tone, detail: detail.filter(Boolean).join(", ") };
 }
 

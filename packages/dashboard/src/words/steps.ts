@@ -1,5 +1,4 @@
 // Interprets a job's step records: how to describe each step, which steps belong together, and which follow which.
-import { ExplainReasonCode as Code, type ExplainJobResponse } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { count, exact } from "./numbers.js";
 import type { StateName } from "./states.js";
@@ -8,7 +7,7 @@ import { firstLine, payloadText } from "./why.js";
 
 export const isOpen = (step: StepRecord): boolean => step.state === StepState.OPEN;
 export const isFailed = (step: StepRecord): boolean => step.state === StepState.FAILED;
-export const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
+const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
 /** Returns the step's kind as the handler's author thinks of it. The server stores the last four as waits. */
 export function kindOf(step: StepRecord): "function" | "child job" | "question" | "race" | "signal" | "sleep" {
@@ -153,12 +152,4 @@ export function predecessorsOf(groups: readonly StepGroup[]): number[][] {
       .slice(-predecessorsMax)
       .map(({ name }) => indexOf.get(name)!);
   });
-}
-
-const holds = [Code.HELD, Code.HELD_BY_POLICY, Code.GUARDRAIL, Code.BUDGET_SPENT];
-
-/** Returns true if a job is waiting for its steps, and no operator, policy or budget is holding it as well. */
-export function waitsOnlyForSteps(explained: ExplainJobResponse | undefined): boolean {
-  const codes = explained?.reasons.map(({ code }) => code) ?? [];
-  return codes.includes(Code.WAITS_FOR_STEP) && !codes.some((code) => holds.includes(code));
 }

@@ -18,7 +18,9 @@ it("divides a job's life into waiting, running and back-off", () => {
 
 it("continues an attempt or a suspension when a step's question is asked or answered", () => {
   const types = ["started", "rejected", "suspended", "held", "approved", "resumed"];
-  const events = types.map((type, ms) => create(SubscribeEventSchema, { type, atNs: BigInt(ms * 1e6) }));
+  const events = types.map((type, ms) =>
+    create(SubscribeEventSchema, { type, atNs: BigInt(ms * 1e6), dataJson: '{"kind":"question"}' }),
+  );
   expect(timelineOf(events).map(({ kind, toMs }) => `${kind} ${toMs}`)).toEqual([
     "run 2",
     "suspended 5",

@@ -1,6 +1,7 @@
 // Divides a job's life into the segments of its timeline.
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { duration } from "./numbers.js";
+import { objectOf } from "./untrusted.js";
 
 /** A period in a job's life, during which it was waiting, running, waiting for a retry, held, or suspended. */
 export interface Segment {
@@ -20,6 +21,7 @@ const next: Readonly<Record<string, Segment["kind"] | "end">> = {
   retried: "wait",
   requeued: "wait",
   approved: "wait",
+  revised: "wait",
   released: "wait",
   reclaimed: "wait",
   continued: "wait",
@@ -38,14 +40,15 @@ const next: Readonly<Record<string, Segment["kind"] | "end">> = {
 /** Builds a job's timeline from its events, oldest first. */
 export function timelineOf(events: readonly SubscribeEvent[]): Segment[] {
   const segments: Segment[] = [];
-  for (const { type, atNs, attempt } of events) {
+  for (const { type, atNs, attempt, dataJson } of events) {
     const kind = next[type];
     const atMs = Number(atNs / 1000n) / 1000;
     const last = segments.at(-1);
     if (type === "failed" && last?.kind === "run") last.ok = false;
-    // A question and its answer interrupt neither an attempt nor a suspension.
-    const isAnswer = (type === "approved" || type === "rejected") && last !== undefined && last.kind !== "held";
-    if (kind === undefined || isAnswer || (type === "held" && last?.kind === "suspended")) continue;
+    // A question and its answer interrupt nothing, and no hold interrupts a suspension.
+    const isAboutHold = ["held", "approved", "rejected", "revised"].includes(type);
+    if (kind === undefined || (isAboutHold && (last?.kind === "suspended" || objectOf(dataJson)?.kind === "question")))
+      continue;
     if (last !== undefined && last.toMs === undefined) {
       last.toMs = atMs;
       if (type === "reclaimed") last.ok = false;

@@ -1,5 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { ExplainReasonCode } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { expect, it } from "vitest";
@@ -15,7 +16,9 @@ it("says why a job does not run, also if only the stream has reported it", () =>
   expect(why({ why: { code: ExplainReasonCode.WAITS_FOR_JOBS, limit: 5n, current: 4n } })).toBe(
     "waiting for 1 dependency",
   );
-  expect(why({ state: JobState.HELD, holdReason: "max_iterations exceeded (8)" })).toBe("stopped after 8 iterations");
+  expect(why({ state: JobState.HELD, holds: [{ kind: HoldKind.MAX_ITERATIONS }], agent: { maxIterations: 8 } })).toBe(
+    "stopped after 8 iterations",
+  );
 });
 
 it("never counts more tries than a job may have", () => {

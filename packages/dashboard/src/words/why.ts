@@ -1,8 +1,9 @@
 // Says in a few words why a job is waiting or has failed.
 import { ExplainReasonCode as Code, type ExplainReason } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { count, duration, exact, money } from "./numbers.js";
+import { count, duration, exact } from "./numbers.js";
 import { clock, msOf, withLocalTimes } from "./time.js";
 
 /**
@@ -61,44 +62,32 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.HELD:
     case Code.HELD_BY_POLICY:
     case Code.GUARDRAIL:
-      return holdText(detail) || reason.message;
+      return detail || reason.message;
     default:
       return withLocalTimes(reason.message, nowMs);
   }
 }
 
-/** The reasons that the server writes when an agent reaches one of its limits. */
-const limits: readonly (readonly [RegExp, (limit: string) => string])[] = [
-  [/^max_iterations exceeded \((\d+)\)$/, (limit) => `after ${count(Number(limit), "iteration")}`],
-  [/^max_cost_usd exceeded \(.* > ([\d.]+)\)$/, (limit) => `above its cost limit of ${money(Number(limit))}`],
-  [/^iteration_timeout exceeded \((.+)\)$/, (limit) => `after an iteration of more than ${limit}`],
-];
-
 /**
  * Says where a limit stopped an agent, like `after 8 iterations`. Returns undefined if the job is held for another
  * reason.
  */
-export function limitReached(holdReason: string): string | undefined {
-  for (const [pattern, say] of limits) {
-    const found = pattern.exec(holdReason);
-    if (found) return say(found[1]);
-  }
-  return undefined;
-}
-
-function holdText(holdReason: string): string {
-  const limit = limitReached(holdReason);
-  return limit === undefined ? holdReason : `stopped ${limit}`;
+export function limitReached({ holds, agent }: JobSummary): string | undefined {
+  const kind = holds[0]?.kind;
+  if (kind === HoldKind.MAX_ITERATIONS && agent) return `after ${count(agent.maxIterations, "iteration")}`;
+  return kind === HoldKind.MAX_COST ? "above its cost limit" : undefined;
 }
 
 /** Says why a job in a search result is waiting or has failed. The text is empty if there is nothing to explain. */
 export function summaryText(job: JobSummary, nowMs: number): string {
+  const limit = limitReached(job);
+  if (limit !== undefined) return `stopped ${limit}`;
   if (job.why !== undefined) return reasonText(job.why, nowMs);
   if (job.state === JobState.ACTIVE) {
     const lease = msOf(job.leaseExpiresAt);
     return `running on ${job.workerId}${lease ? `, lease expires in ${duration(Math.max(0, lease - nowMs))}` : ""}`;
   }
-  if (job.state === JobState.HELD && job.holdReason !== "") return holdText(job.holdReason);
+  if (job.state === JobState.HELD) return job.holdReason;
   const hasFailed = job.state === JobState.DEAD || job.state === JobState.RETRYING;
   return hasFailed ? job.lastError : "";
 }

@@ -30,11 +30,12 @@ export const auditColumns: Column<AuditLog>[] = [
 ];
 
 /** The path has all that the words leave out. */
-function Change({ log: { method, path, subject } }: { log: AuditLog }) {
+function Change({ log: { method, path, subject, decision } }: { log: AuditLog }) {
   return (
-    <span title={`${method} ${path}`}>
+    <span title={`${method} ${path}${decision && `\n${decision}`}`}>
       {changeText(method, path)}{" "}
       {/^job_\w{20,}$/.test(subject) ? <JobLink id={subject} /> : <span className="muted">{subject}</span>}
+      {decision && <span className="muted"> {decision}</span>}
     </span>
   );
 }

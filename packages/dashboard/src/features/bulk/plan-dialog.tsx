@@ -2,7 +2,7 @@
 import { fromJson, type JsonObject } from "@bufbuild/protobuf";
 import { useQuery } from "@connectrpc/connect-query";
 import { BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
-import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { type JobSummary, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { whereFilter } from "@corvo/sdk/where";
 import { useMemo, useRef, useState } from "react";
 import { serverNow } from "../../api/server-status.js";
@@ -14,10 +14,11 @@ import { count, exact } from "../../words/numbers.js";
 import { clock } from "../../words/time.js";
 import { actionWords, type BulkAction } from "./actions.js";
 import { Canary } from "./canary.js";
+import { DecideDialog } from "./decide-dialog.js";
 import { Pace, Plan } from "./plan.js";
 
 /** The target of a bulk action: the selected jobs, or all jobs that match a query. */
-export type Scope = { ids: readonly string[] } | Matches;
+export type Scope = { selected: readonly JobSummary[] } | Matches;
 
 interface Matches {
   query: string;
@@ -35,7 +36,9 @@ export interface PlanProps {
 /** Previews a bulk action, then applies it to exactly the jobs that were counted. */
 export function PlanDialog({ scope, ...props }: PlanProps) {
   if ("query" in scope) return <Matching {...props} {...scope} />;
-  const jobIds = [...scope.ids];
+  const { action } = props;
+  if (action === "approve" || action === "reject") return <DecideDialog {...props} {...scope} action={action} />;
+  const jobIds = scope.selected.map(({ id }) => id);
   return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
 }
 
@@ -112,7 +115,10 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           <div>
             <dt>Skipped</dt>
             <dd>
-              {exact(found - eligible)} <small>in another state</small>
+              {exact(found - eligible)}{" "}
+              <small>
+                in another state{(action === "approve" || action === "reject") && ", or to be reviewed one at a time"}
+              </small>
             </dd>
           </div>
         )}

@@ -34,7 +34,7 @@ interface ConfirmProps {
 
 const minutesMax = 1440;
 /** With at most this many selected jobs, Enter starts an action if it can be undone. */
-const fewJobs = 100;
+export const fewJobs = 100;
 
 /** The confirmation step of a bulk action. It collects the remaining options and sends the request. */
 export function Plan({ action, jobs, request, again, where, minutes = "", steps, children, ...props }: ConfirmProps) {
@@ -76,7 +76,11 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
   const rest = (
     <>
       {words.destroys && (
-        <p>{action === "reject" ? "Rejected jobs become dead. You can retry them later." : "This cannot be undone."}</p>
+        <p>
+          {action === "reject"
+            ? "Rejected jobs become dead. If you retry them, they are held again."
+            : "This cannot be undone."}
+        </p>
       )}
       {action === "move" && (
         <TextField label="Destination queue" value={typedQueue} onText={setQueue} spellCheck={false} />

@@ -2,34 +2,30 @@
 
 import { useQuery } from "@connectrpc/connect-query";
 import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
-import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
-import { type ReactNode, useEffect, useMemo, useState } from "react";
-import { approve, reject } from "../../api/job-calls.js";
+import { useMemo } from "react";
 import { useNow } from "../../api/server-status.js";
-import { useAct } from "../../components/act.js";
-import { ActionButton } from "../../components/button.js";
 import { Age, Ago, Bar, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
 import { LongText } from "../../components/long-text.js";
 import { Loaded, Loading } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
-import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { approvalDeadlineText } from "../../words/approval-deadline.js";
 import { approvalRequestText } from "../../words/approval-request.js";
+import { holdText, isQuestion } from "../../words/holds.js";
 import { money } from "../../words/numbers.js";
-import { isOpenQuestion, waitsOnlyForSteps } from "../../words/steps.js";
 import { msOf } from "../../words/time.js";
 import { holdingResult, type ToolRequest, toolRequestOf } from "../../words/tool-request.js";
 import { shown } from "../../words/untrusted.js";
 import { StepsPanel } from "../steps/steps-panel.js";
 import { noSteps, useSteps } from "../steps/use-steps.js";
-import { AnswerBar, QuestionContext } from "./question.js";
+import { DecisionBar } from "./decision-bar.js";
+import { QuestionContext } from "./question.js";
 
 const { getJob } = JobService.method;
 
@@ -43,22 +39,21 @@ export interface DecisionProps {
   onDecided(): void;
 }
 
-/** Shows everything that an operator needs in order to approve or reject one held job. */
+/** Shows everything that an operator needs in order to decide on a job's first hold. Use that hold's ID as the key. */
 export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
-  const { id: jobId, queue, createdAt, heldAt, payloadJson } = summary;
-  const { question, records, isLoading, next } = useQuestion(jobId, onDecided);
-  const job = useLive(getJob, { jobId }, { everyMs: 10_000 });
-  const iterations = useLive(AgentService.method.listIterations, { jobId }, { everyMs: 10_000 });
+  const { id: jobId, queue, createdAt, heldAt, payloadJson, holds } = summary;
+  const [hold, ...otherHolds] = holds;
+  // What was read during an earlier hold of the job is out of date.
+  const fresh = { refetchInterval: 10_000, staleTime: 0 };
+  const job = useQuery(getJob, { jobId }, fresh);
+  const iterations = useQuery(AgentService.method.listIterations, { jobId }, fresh);
+  const recorded = useSteps(jobId, 2000);
+  const records = (recorded.data ?? noSteps).steps;
   const steps = iterations.data?.iterations ?? [];
-  // biome-ignore lint/correctness/useExhaustiveDependencies: what was read during an earlier hold of the job is out of date
-  useEffect(() => {
-    void job.refetch();
-    void iterations.refetch();
-  }, [msOf(heldAt)]);
   const result = holdingResult(summary, steps);
   const request = useMemo(() => toolRequestOf(result), [result]);
   const title = request && summary.holdReason === "" ? toolRequestTitle(request) : approvalRequestText(summary);
-  if (isLoading)
+  if (!iterations.isFetchedAfterMount || !recorded.isFetched)
     return (
       <article className="decision">
         <Loading />
@@ -73,7 +68,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
             Inbox, {place} of {total}
           </Link>
           <h2 id="ask" className="title question">
-            {question?.question ?? title}
+            {isQuestion(hold) ? hold.reason : title}
           </h2>
           <p className="answer">
             <StateMark state="held" chip />
@@ -87,90 +82,36 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
           Open job
         </Link>
       </header>
+      {otherHolds.length > 0 && (
+        <section className="ask">
+          <div className="cap">
+            <h3>Other holds, which your decision does not approve</h3>
+          </div>
+          {otherHolds.map((other) => (
+            <p key={other.id} className="question">
+              {holdText(other)}
+            </p>
+          ))}
+        </section>
+      )}
       <Loaded query={job}>
         {({ job: found }) =>
           found &&
-          (question ? (
-            <QuestionContext job={{ ...found, payloadJson }} step={question} steps={records} />
+          (isQuestion(hold) ? (
+            <QuestionContext job={{ ...found, payloadJson }} hold={hold} steps={records} />
           ) : (
-            <Content job={{ ...found, payloadJson }} request={request} steps={steps} records={records} dueMs={dueMs} />
+            <Content
+              job={{ ...found, payloadJson, holds }}
+              request={request}
+              steps={steps}
+              records={records}
+              dueMs={dueMs}
+            />
           ))
         }
       </Loaded>
-      {question ? (
-        <AnswerBar key={question.name} jobId={jobId} step={question} onDone={next} />
-      ) : (
-        <DecisionBar jobId={jobId} onDecided={onDecided} />
-      )}
+      <DecisionBar jobId={jobId} hold={hold} steps={records} onDecided={onDecided} />
     </article>
-  );
-}
-
-/**
- * Finds the question that is holding a job, if there is one. The question stays the same until `next` is called, so
- * that an answer always applies to the question that the user has read.
- */
-function useQuestion(jobId: string, onLast: () => void) {
-  const explained = useQuery(ExplainService.method.explainJob, { jobId }, { refetchInterval: 2000, staleTime: 0 });
-  const found = useSteps(jobId, 2000);
-  const records = (found.data ?? noSteps).steps;
-  const [name, setName] = useState<string>();
-  const question = records.find((step) => step.name === name);
-  const following = records.find((step) => isOpenQuestion(step) && step !== question);
-  // A cached explanation can be about an earlier hold of the same job.
-  const isLoading = !explained.isFetchedAfterMount || !found.isFetched;
-  const isAsking = waitsOnlyForSteps(explained.data);
-  if (name === undefined && following && isAsking && !isLoading) setName(following.name);
-  const hasOtherHold = explained.data?.state === "held" && !isAsking;
-  const next = (): void => (following || hasOtherHold ? setName(following?.name) : onLast());
-  return { question, records, next, isLoading };
-}
-
-function DecisionBar({ jobId, onDecided }: { jobId: string; onDecided(): void }) {
-  const act = useAct();
-  const [note, setNote] = useState("");
-  const decide = async (done: Promise<boolean>): Promise<void> => {
-    if (await done) onDecided();
-  };
-  return (
-    <footer className="decide">
-      <label className="field">
-        <input
-          placeholder="Note (required to reject or send back)"
-          aria-label="Note for the agent"
-          value={note}
-          maxLength={4096}
-          onChange={(event) => setNote(event.target.value)}
-        />
-      </label>
-      <ActionButton
-        call={reject(jobId, note)}
-        className="tall"
-        data-key="d"
-        blocked={note.trim() === "" ? "Enter the reason in the note first" : undefined}
-        onClick={() => void decide(act(reject(jobId, note), { done: "Rejected. The job is now dead" }))}
-      >
-        Reject<kbd aria-hidden>D</kbd>
-      </ActionButton>
-      <ActionButton
-        call={reject(jobId, note, true)}
-        className="tall"
-        data-key="s"
-        blocked={note.trim() === "" ? "Describe the changes that you want in the note first" : undefined}
-        onClick={() => void decide(act(reject(jobId, note, true), { done: "Sent back with your note" }))}
-      >
-        Send back<kbd aria-hidden>S</kbd>
-      </ActionButton>
-      <ActionButton
-        call={approve(jobId, note)}
-        kind="main"
-        className="tall"
-        data-key="a"
-        onClick={() => void decide(act(approve(jobId, note), { done: "Approved. The job will continue" }))}
-      >
-        Approve<kbd aria-hidden>A</kbd>
-      </ActionButton>
-    </footer>
   );
 }
 
@@ -191,7 +132,7 @@ interface ContentProps {
 }
 
 function Content({ job, request, steps, records, dueMs }: ContentProps) {
-  const { agent, costUsd, holdReason } = job;
+  const { agent, costUsd, holds } = job;
   const lastCost = steps.findLast((step) => step.costUsd > 0)?.costUsd;
   return (
     <>
@@ -231,9 +172,8 @@ function Content({ job, request, steps, records, dueMs }: ContentProps) {
             </span>
           )}
         </div>
-        <ApprovalRequest request={request}>
-          {holdReason || "This job needs approval before it can run."}
-        </ApprovalRequest>
+        <p className="question">{holdText(holds[0])}</p>
+        {request && <ApprovalRequest request={request} />}
       </section>
       <section className="ask">
         <div className="cap">
@@ -246,8 +186,7 @@ function Content({ job, request, steps, records, dueMs }: ContentProps) {
   );
 }
 
-function ApprovalRequest({ request, children }: { request: ToolRequest | undefined; children: ReactNode }) {
-  if (request === undefined) return <p>{children}</p>;
+function ApprovalRequest({ request }: { request: ToolRequest }) {
   return (
     <>
       <dl className="facts">

@@ -28,26 +28,30 @@ import { clock, msOf } from "../../words/time.js";
 import { Decision } from "./decision.js";
 
 /**
- * The held jobs and the one that is open. The open job never changes by itself, so Approve always applies to the job
- * that the user has read.
+ * The held jobs and the one that is open. Neither the open job nor its hold changes by itself, so Approve always
+ * applies to what the user has read.
  */
 function useInbox() {
   // The stream can report a decision later than its response does.
-  const [decided, setDecided] = useState<readonly JobSummary[]>([]);
+  const [decided, setDecided] = useState<readonly string[]>([]);
   const held = useWatched("held")
-    ?.filter((job) => !decided.includes(job))
+    ?.filter((job) => !decided.includes(job.holds[0].id))
     .sort((a, b) => heldMs(a) - heldMs(b));
   const [chosen, choose] = useQueryParameter("job");
   const first = useRef<string>(undefined);
   first.current = chosen === "" ? (first.current ?? held?.[0]?.id) : undefined;
   const openId = chosen || first.current;
   const current = held?.find(({ id }) => id === openId);
+  const [seen, setSeen] = useState<JobSummary>();
+  if (current && current.id !== seen?.id) setSeen(current);
+  const hasChanged = current !== undefined && current.holds[0].id !== seen?.holds[0].id;
   const next = (): void => {
     first.current = undefined;
-    setDecided((before) => before.concat(current ?? []));
+    setDecided((before) => before.concat(current?.holds[0].id ?? []));
+    setSeen(undefined);
     choose("");
   };
-  return { held, openId, current, next };
+  return { held, openId, current, hasChanged, review: () => setSeen(current), next };
 }
 
 /** The approval policies, which define review deadlines. Empty if the user may not list them. */
@@ -69,7 +73,7 @@ function useQuestionDeadlines(): ReadonlyMap<string, number | undefined> {
 }
 
 export default function InboxPage() {
-  const { held, openId, current, next } = useInbox();
+  const { held, openId, current, hasChanged, review, next } = useInbox();
   const policies = usePolicies();
   const deadlines = useQuestionDeadlines();
   const now = useNow();
@@ -104,9 +108,11 @@ export default function InboxPage() {
         </ul>
         <Decided now={now} />
       </section>
-      {current ? (
+      {hasChanged ? (
+        <HoldChanged onReview={review} />
+      ) : current ? (
         <Decision
-          key={current.id}
+          key={current.holds[0].id}
           job={current}
           place={held.indexOf(current) + 1}
           total={held.length}
@@ -123,6 +129,20 @@ export default function InboxPage() {
         </article>
       )}
     </div>
+  );
+}
+
+function HoldChanged({ onReview }: { onReview(): void }) {
+  return (
+    <article className="decision">
+      <div className="choices bar-head">
+        <h2 className="title">This job is now waiting for a different decision</h2>
+        <p className="muted">Someone has already decided on what you were reading, or the job has changed.</p>
+        <p className="acts">
+          <Button onClick={onReview}>Review the new hold</Button>
+        </p>
+      </div>
+    </article>
   );
 }
 

@@ -1,6 +1,6 @@
 // The actions for one job, and their dialogs.
 
-import type { ExplainJobResponse } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -8,55 +8,54 @@ import { type ReactNode, useState } from "react";
 import type { Call } from "../../api/call.js";
 import * as calls from "../../api/job-calls.js";
 import { useAct } from "../../components/act.js";
-import { ActionButton } from "../../components/button.js";
+import { ActionButton, Button } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import type { MenuItem } from "../../components/menu.js";
 import { NoteDialog } from "../../components/note-dialog.js";
+import { decidedText, holdText, isQuestion } from "../../words/holds.js";
 import { isFinished } from "../../words/states.js";
-import { waitsOnlyForSteps } from "../../words/steps.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
 import { RetryDialog, SignalDialog } from "../steps/step-actions.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
+const allowAnotherHold = [
+  HoldKind.QUESTION,
+  HoldKind.BUDGET,
+  HoldKind.JOB_BUDGET,
+  HoldKind.RESERVATION,
+  HoldKind.FAILED_SEQUENCE,
+  HoldKind.UNKNOWN_LIMIT,
+];
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
-export function useJobActions(
-  onDeleted: () => void,
-  steps: readonly StepRecord[],
-  explained: ExplainJobResponse | undefined,
-) {
+export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[]) {
   const act = useAct();
   const [dialog, setDialog] = useState<ReactNode>(null);
   const close = (): void => setDialog(null);
-  const retry = (id: string) => (): void => void act(calls.retry(id), { done: "Job queued to run" });
-  const approve = (id: string) => (): void => void act(calls.approve(id), { done: "Job approved" });
+  const retry =
+    (id: string, done = "Job queued to run") =>
+    (): void =>
+      void act(calls.retry(id), { done });
   const cancel = (id: string) => (): void => void act(calls.cancel(id), { done: "Job cancelled", undo: retry(id) });
-  const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held", undo: approve(id) });
+  const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  // A question has its own buttons. Rejecting it does not make the job dead, and its job can be cancelled.
-  const isOnHold = (state: JobState, suspended: boolean): boolean =>
-    state === JobState.HELD && (!suspended || (explained?.state === "held" && !waitsOnlyForSteps(explained)));
-
-  const buttons = ({ id, state, suspended }: Job): ReactNode => (
+  const buttons = ({ id, state, suspended, holds }: Job): ReactNode => (
     <>
-      {isOnHold(state, suspended) && (
-        <>
-          <ActionButton
-            method={JobService.method.rejectJob}
-            icon="dead"
-            data-key="d"
-            onClick={() => setDialog(<RejectDialog jobId={id} onClose={close} />)}
-          >
-            Reject
-          </ActionButton>
-          <ActionButton call={calls.approve(id)} kind="main" icon="completed" data-key="a" onClick={approve(id)}>
-            Approve
-          </ActionButton>
-        </>
-      )}
+      <HoldButtons
+        key={id}
+        jobId={id}
+        hold={state === JobState.HELD ? holds[0] : undefined}
+        onReject={(hold) => setDialog(<RejectDialog jobId={id} hold={hold} onClose={close} />)}
+      />
       {(state === JobState.DEAD || state === JobState.CANCELLED) && (
-        <ActionButton call={calls.retry(id)} kind="main" icon="retrying" data-key="r" onClick={retry(id)}>
+        <ActionButton
+          call={calls.retry(id)}
+          kind="main"
+          icon="retrying"
+          data-key="r"
+          onClick={retry(id, holds.length > 0 ? "Job retried. It is held again" : undefined)}
+        >
           Retry
         </ActionButton>
       )}
@@ -70,7 +69,7 @@ export function useJobActions(
           Hold
         </ActionButton>
       )}
-      {!isFinished(state) && !isOnHold(state, suspended) && (
+      {!isFinished(state) && holds.every(isQuestion) && (
         <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id)}>
           Cancel
         </ActionButton>
@@ -96,7 +95,8 @@ export function useJobActions(
           />,
         ),
     });
-    const isOpen = !isFinished(state) && state !== JobState.HELD;
+    const isOpen = !isFinished(state) && job.holds.every(isQuestion);
+    const canHold = !isFinished(state) && job.holds.every(({ kind }) => allowAnotherHold.includes(kind));
     const signal: MenuItem = {
       label: "Send a signal",
       icon: "signal",
@@ -111,7 +111,7 @@ export function useJobActions(
     };
     return [
       ...(isOpen ? [withNote("Cancel", calls.cancel, "Job cancelled")] : []),
-      ...(isOpen ? [withNote("Hold", calls.hold, "Job held")] : []),
+      ...(canHold ? [withNote("Hold", calls.hold, "Job held")] : []),
       {
         label: "Move",
         icon: "move",
@@ -144,6 +144,40 @@ export function useJobActions(
     ];
   };
   return { buttons, menu };
+}
+
+/**
+ * Approves or rejects a job's first hold. If another hold takes its place while the page is open, the user has to
+ * acknowledge that before the buttons return. A question has its own buttons, next to its step.
+ */
+function HoldButtons({ jobId, hold, onReject }: { jobId: string; hold?: Hold; onReject(hold: Hold): void }) {
+  const act = useAct();
+  const [seenId, setSeenId] = useState<string>();
+  if (hold === undefined || isQuestion(hold)) return null;
+  if (seenId === undefined) setSeenId(hold.id);
+  if (seenId !== hold.id)
+    return (
+      <Button icon="warn" onClick={() => setSeenId(hold.id)}>
+        Review the new hold
+      </Button>
+    );
+  const approve = calls.decide("approve", jobId, hold.id);
+  return (
+    <>
+      <ActionButton method={JobService.method.rejectJob} icon="dead" data-key="d" onClick={() => onReject(hold)}>
+        Reject
+      </ActionButton>
+      <ActionButton
+        call={approve}
+        kind="main"
+        icon="completed"
+        data-key="a"
+        onClick={() => void act(approve, { done: decidedText("Approved") })}
+      >
+        Approve
+      </ActionButton>
+    </>
+  );
 }
 
 interface JobDialogProps {
@@ -190,19 +224,21 @@ function MoveDialog({ jobId, onClose }: JobDialogProps) {
   );
 }
 
-function RejectDialog({ jobId, onClose }: JobDialogProps) {
+function RejectDialog({ jobId, hold, onClose }: JobDialogProps & { hold: Hold }) {
   const act = useAct();
   const [note, setNote] = useState("");
+  const call = calls.decide("reject", jobId, hold.id, note);
   return (
     <Dialog
       title="Reject this job"
       action="Reject job"
       danger
-      call={calls.reject(jobId, note)}
-      onAct={() => act(calls.reject(jobId, note), { done: "Job rejected" })}
+      call={call}
+      onAct={() => act(call, { done: "Job rejected" })}
       onClose={onClose}
     >
-      <p>A rejected job becomes dead. You can retry it later.</p>
+      <p className="question">{holdText(hold)}</p>
+      <p>A rejected job becomes dead. If you retry it, it is held again.</p>
       <TextField label="Reason" value={note} onText={setNote} maxLength={4096} />
     </Dialog>
   );

@@ -32,7 +32,7 @@ import { Why } from "./why.js";
 export default function JobPage({ params: { id } }: PageProps) {
   const { job, found, explained, events, hasAllEvents, isDeleted } = useJob(id);
   const { steps, unreadSignals, iterations, error } = useRun(id, job);
-  const { buttons, menu } = useJobActions(() => navigate("jobs"), steps, explained.data);
+  const { buttons, menu } = useJobActions(() => navigate("jobs"), steps);
   return (
     <>
       <PageHead
@@ -48,7 +48,7 @@ export default function JobPage({ params: { id } }: PageProps) {
         <>
           <section className="band" aria-label="Status and settings">
             {explained.data ? (
-              <Why jobId={id} explained={explained.data} steps={steps} unreadSignals={unreadSignals} />
+              <Why job={job} explained={explained.data} steps={steps} unreadSignals={unreadSignals} />
             ) : (
               <div className="w4">{explained.error ? <Failed error={explained.error} /> : <Loading />}</div>
             )}

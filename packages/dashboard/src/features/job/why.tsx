@@ -4,17 +4,20 @@ import {
   type ExplainJobResponse,
   type ExplainReason,
 } from "@corvo/gen/corvo/v1/explain_pb.js";
+import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
 import { inNamespace } from "../../api/call.js";
 import { useNow } from "../../api/server-status.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
+import { Icon } from "../../components/icon.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { limitAt } from "../../words/addresses.js";
 import { keyName } from "../../words/flow.js";
+import { holdText, isQuestion } from "../../words/holds.js";
 import { duration, exact, rate } from "../../words/numbers.js";
-import { isOpen, kindOf, suspensionText, waitsOnlyForSteps } from "../../words/steps.js";
+import { isOpen, kindOf, suspensionText } from "../../words/steps.js";
 import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { shown } from "../../words/untrusted.js";
 import { firstLine, reasonText } from "../../words/why.js";
@@ -25,18 +28,20 @@ import type { JobSteps } from "../steps/use-steps.js";
 import { RelatedJobs } from "./relations.js";
 
 interface WhyProps extends Omit<JobSteps, "cursor"> {
-  jobId: string;
+  job: Job;
   explained: ExplainJobResponse;
 }
 
 /** Explains why a job is in its current state, and what would change that. */
-export function Why({ jobId, explained, steps, unreadSignals }: WhyProps) {
+export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
   const now = useNow();
   const { reasons, place, pending, ratePerSecond, estimatedStartAt, queue } = explained;
   const start = msOf(estimatedStartAt);
   const failed = reasons.find(({ code }) => code === Code.DEPENDENCY_FAILED);
   const open = steps.filter((step) => isOpen(step) && kindOf(step) !== "function");
-  const isSuspended = open.length > 0 && waitsOnlyForSteps(explained);
+  // These come from the job instead of its explanation, so that they are the holds that the page's buttons decide on.
+  const holds = job.holds.filter((hold) => !isQuestion(hold));
+  const isSuspended = open.length > 0 && holds.length === 0 && reasons.some(({ code }) => code === Code.WAITS_FOR_STEP);
   // The place is said once: by the heading, or else by the last row.
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
@@ -49,11 +54,18 @@ export function Why({ jobId, explained, steps, unreadSignals }: WhyProps) {
         </p>
       )}
       <ol>
-        <OpenSteps jobId={jobId} open={open} />
+        {holds.map((hold) => (
+          <li key={hold.id} className="open-step s-held">
+            <Icon name="held" className="tone" />
+            <div className="question">{holdText(hold)}</div>
+          </li>
+        ))}
+        <OpenSteps jobId={job.id} open={open} />
         <UnreadSignals signals={unreadSignals} />
         {reasons
           .filter(({ code }) => code !== Code.FINISHED && code !== Code.DEPENDENCY_FAILED && !isPlace(code))
           .filter(({ code }) => code !== Code.WAITS_FOR_STEP || open.length === 0)
+          .filter(({ remedy }) => !holds.some(({ id }) => remedy.endsWith(id)))
           .map((reason) => (
             <li key={`${reason.code}${reason.message}`}>
               <span title={reason.message}>{capital(reasonText(reason, now))}</span>

@@ -1,4 +1,6 @@
 // The list of jobs, with selection and loading of further pages.
+
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useEffect, useRef, useState } from "react";
 import { useNow } from "../../api/server-status.js";
 import { Button } from "../../components/button.js";
@@ -32,12 +34,15 @@ interface Props {
 /** The jobs of a search, to read and to select. */
 export function JobList({ jobs: found, query, nowMs, columns }: Props) {
   const { list, jobs, facts } = found;
-  const [ticks, setTicks] = useState<Ticks>(new Set());
+  const [ticks, setTicks] = useState<Ticks>(new Map());
   const all = ticks === "all";
   const selected = tickedOf(jobs ?? [], ticks);
   // The scope is kept with the action, because the list goes on changing behind the dialog.
   const [plan, setPlan] = useState<{ action: BulkAction; scope: Scope }>();
-  const clear = (): void => setTicks(new Set());
+  const clear = (): void => setTicks(new Map());
+  const asSelected = (ids: ReadonlySet<string>): JobSummary[] =>
+    (jobs ?? []).filter(({ job }) => ids.has(job.id)).map(({ job }) => (all ? job : (ticks.get(job.id) ?? job)));
+  const select = (ids: ReadonlySet<string>): void => setTicks(new Map(asSelected(ids).map((job) => [job.id, job])));
   return (
     <div className="job-list">
       <NewJobsButton found={found} />
@@ -50,7 +55,7 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
               <DataTable
                 label="Jobs"
                 layout="t-jobs"
-                columns={[selection(rows, selected, setTicks), ...columnsNamed(columns)]}
+                columns={[selection(rows, selected, select), ...columnsNamed(columns)]}
                 rows={rows}
                 idOf={({ job }) => job.id}
                 rowClass={({ gone }) => (gone ? "gone" : "")}
@@ -66,7 +71,7 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
       {(selected.size > 0 || all) && (
         <BulkBar
           selected={all ? undefined : selected.size}
-          onAct={(action) => setPlan({ action, scope: all ? { query, nowMs } : { ids: [...selected] } })}
+          onAct={(action) => setPlan({ action, scope: all ? { query, nowMs } : { selected: asSelected(selected) } })}
           onAll={query === "" ? undefined : () => setTicks("all")}
           onClear={clear}
         />
@@ -77,8 +82,8 @@ export function JobList({ jobs: found, query, nowMs, columns }: Props) {
   );
 }
 
-/** The selected jobs, as IDs or as `all` for every matching job, including those that are not loaded. */
-type Ticks = ReadonlySet<string> | "all";
+/** The jobs by ID as they were when the user selected them, or `all` for every matching job, even if it is not loaded. */
+type Ticks = ReadonlyMap<string, JobSummary> | "all";
 
 /** The rows that show a tick. A job that has left the list is not among them. */
 function tickedOf(rows: readonly ListedJob[], ticks: Ticks): ReadonlySet<string> {

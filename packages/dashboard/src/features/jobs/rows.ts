@@ -34,7 +34,11 @@ export function currentRows({ loaded, latest, streamed, states }: Sources): List
     const live = streamed.get(first.id);
     if (!live) return { job: searched, gone: isMissing || live === null };
     // Only searches say why a job waits. That holds until the job goes on.
-    const isSame = live.state === searched.state && live.attempt === searched.attempt && live.queue === searched.queue;
+    const isSame =
+      live.state === searched.state &&
+      live.attempt === searched.attempt &&
+      live.queue === searched.queue &&
+      live.holds[0]?.id === searched.holds[0]?.id;
     const isOtherState = states.length > 0 && !states.includes(stateName(live.state));
     return { job: { ...live, why: isSame ? searched.why : undefined }, gone: isMissing || isOtherState };
   });

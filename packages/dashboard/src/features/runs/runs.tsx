@@ -27,7 +27,7 @@ export default function RunsPage() {
   const request = { agent: true, state: states.split(",").filter(Boolean) };
   const found = useJobs(request, `agent:true ${states}`);
   const { list, jobs, facts } = found;
-  const held = jobs?.filter(({ job }) => job.holdReason !== "").length ?? 0;
+  const held = jobs?.filter(({ job }) => job.holds.length > 0).length ?? 0;
   const where = `agent:true${states === "" ? "" : ` state:${states}`}`;
   return (
     <>

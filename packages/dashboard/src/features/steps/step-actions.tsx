@@ -1,31 +1,43 @@
 // The buttons and dialogs with which a user answers a question, sends a signal, or retries a job from a step.
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { useState } from "react";
-import { answer, retryFrom, signal } from "../../api/step-calls.js";
+import { decide } from "../../api/job-calls.js";
+import { retryFrom, signal } from "../../api/step-calls.js";
 import { useAct } from "../../components/act.js";
 import { ActionButton } from "../../components/button.js";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { JsonField, jsonError } from "../../components/json-field.js";
+import { decidedText } from "../../words/holds.js";
 import { count, exact } from "../../words/numbers.js";
 import { groupStatus, groupSteps, isOpen, repeatedSteps } from "../../words/steps.js";
 
+/** The dialog keeps the record that it was opened with, because a retry can give the same step another question. */
+interface Answer {
+  verb: "approve" | "reject";
+  step: StepRecord;
+}
+
 /** Shows the buttons that complete an open wait, and nothing for other steps. */
 export function WaitActions({ jobId, step }: { jobId: string; step: StepRecord }) {
-  const [dialog, setDialog] = useState<"signal" | "approve" | "reject">();
+  const [dialog, setDialog] = useState<"signal" | Answer>();
   const onClose = (): void => setDialog(undefined);
   if (!isOpen(step)) return null;
   if (step.question !== "")
     return (
       <>
-        <ActionButton call={answer(jobId, step.name, false)} onClick={() => setDialog("reject")}>
+        <ActionButton call={decide("reject", jobId, step.holdId)} onClick={() => setDialog({ verb: "reject", step })}>
           Reject
         </ActionButton>
-        <ActionButton call={answer(jobId, step.name, true)} kind="main" onClick={() => setDialog("approve")}>
+        <ActionButton
+          call={decide("approve", jobId, step.holdId)}
+          kind="main"
+          onClick={() => setDialog({ verb: "approve", step })}
+        >
           Approve
         </ActionButton>
-        {dialog && <AnswerDialog jobId={jobId} step={step} approved={dialog === "approve"} onClose={onClose} />}
+        {typeof dialog === "object" && <AnswerDialog jobId={jobId} {...dialog} onClose={onClose} />}
       </>
     );
   if (step.signals.length === 0) return null;
@@ -44,20 +56,17 @@ interface JobDialogProps {
   onClose(): void;
 }
 
-export const answeredText = (approved: boolean): string =>
-  `${approved ? "Approved" : "Rejected"}. The job will continue with your answer`;
-
-function AnswerDialog({ jobId, step, approved, onClose }: JobDialogProps & { step: StepRecord; approved: boolean }) {
+function AnswerDialog({ jobId, step, verb, onClose }: JobDialogProps & Answer) {
   const act = useAct();
   const [note, setNote] = useState("");
-  const call = answer(jobId, step.name, approved, note);
-  const verb = approved ? "Approve" : "Reject";
+  const call = decide(verb, jobId, step.holdId, note);
+  const [label, done] = verb === "approve" ? ["Approve", "Approved"] : ["Reject", "Rejected"];
   return (
     <Dialog
-      title={`${verb} “${step.name}”`}
-      action={verb}
+      title={`${label} “${step.name}”`}
+      action={label}
       call={call}
-      onAct={() => act(call, { done: answeredText(approved) })}
+      onAct={() => act(call, { done: decidedText(done) })}
       onClose={onClose}
     >
       <p className="question">{step.question}</p>

@@ -1,0 +1,35 @@
+// The wording for holds, and for the decisions about them.
+import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+
+export const isQuestion = ({ kind }: Hold): boolean => kind === HoldKind.QUESTION;
+
+const titles: Readonly<Record<HoldKind, string>> = {
+  [HoldKind.UNSPECIFIED]: "Held",
+  [HoldKind.OPERATOR]: "Held by an operator",
+  [HoldKind.HANDLER]: "Held by its handler",
+  [HoldKind.POLICY]: "Held by the policy",
+  [HoldKind.MAX_ITERATIONS]: "Iteration limit",
+  [HoldKind.MAX_COST]: "Cost limit",
+  [HoldKind.BUDGET]: "Budget",
+  [HoldKind.JOB_BUDGET]: "Per-job budget",
+  [HoldKind.RESERVATION]: "Reservation",
+  [HoldKind.UNKNOWN_LIMIT]: "Unknown limit",
+  [HoldKind.FAILED_SEQUENCE]: "Failed in a sequence",
+  [HoldKind.QUESTION]: "Question",
+  [HoldKind.REJECTED]: "Rejected earlier",
+  [HoldKind.IMPORTED]: "Held before its import",
+  [HoldKind.DESCENDANT]: "Child job not approved",
+};
+
+/** Describes a hold. A worker can write any reason, so the text starts with the kind, which only the server sets. */
+export function holdText({ kind, policy, reason }: Hold): string {
+  return `${titles[kind] ?? "Held"}${policy && ` “${policy}”`}${reason && `: ${reason}`}`;
+}
+
+const outlooks: Readonly<Record<string, string>> = { held: "is still held for another reason", dead: "is now dead" };
+
+/** Returns a function that reports a decision, together with what happens to the job next. */
+export const decidedText =
+  (decision: string) =>
+  ({ status }: { status: string }): string =>
+    `${decision}. The job ${outlooks[status] ?? "will continue"}`;
