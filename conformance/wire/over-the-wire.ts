@@ -1,5 +1,6 @@
 // Checks the whole path from the network to the log against the simulator's model. It sends random calls to a real
 // server, replays the server's log on the model, and compares all responses and jobs.
+import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { slotJitterMs } from "@corvo/engine";
 import {
@@ -99,10 +100,22 @@ async function play(
     if (fetches) await passDeadline(server, answering, server.whenFetchesWait(), fetchDeadlineMs);
     const answer = await answering;
     if (command.requestId && spec.do !== "again") past.sent.push(command);
-    called.push({ command, answer });
+    if (!isRememberedBulk({ command, answer }, called)) called.push({ command, answer });
     seen.calls++;
     if ("outcome" in answer) past.learn(answer.outcome);
   }
+}
+
+/** A retried background action without job IDs gets its first response from memory, and adds no command to the log. */
+function isRememberedBulk(call: Called, earlier: readonly Called[]): boolean {
+  const { command, answer } = call;
+  const hasStarted = "outcome" in answer && answer.outcome.kind === "bulkStarted";
+  return (
+    hasStarted &&
+    command.verb === "bulkStart" &&
+    command.blocks.length === 0 &&
+    earlier.some((one) => isDeepStrictEqual(one, call))
+  );
 }
 
 /** Moves the server's clock past the deadline of a call if the call begins to wait before it is answered. */
