@@ -7,6 +7,8 @@ import { findGaps } from "./selection.mjs";
 
 main(async () => {
   const { tests, script } = JSON.parse(process.argv[2]);
+  // Vitest's command line sets this too. Otherwise Vite sets "development", which the programs under test inherit.
+  process.env.NODE_ENV = "test";
   const vitest = await createVitest("test", {
     watch: false,
     disableConsoleIntercept: true,
