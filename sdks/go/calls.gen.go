@@ -5834,6 +5834,9 @@ const (
 
 	// The job was retried, and may repeat the work of a child job that was held or rejected.
 	HoldKindDescendant HoldKind = "descendant"
+
+	// The job was retried from a step, and would repeat completed steps under an earlier approval.
+	HoldKindRepetition HoldKind = "repetition"
 )
 
 // LimitKeyState is whether a key of a limit lets jobs start.

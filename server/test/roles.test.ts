@@ -1,7 +1,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import type { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { Caller } from "@corvo/transport";
 import { describe, expect, it } from "vitest";
+import { CustomRole } from "../src/auth/roles.js";
+import { accesses } from "./all-methods.js";
 import { AuthServer, admin, as, password } from "./auth-server.js";
 import { serve } from "./harness.js";
 import { withoutSearch } from "./small-files.js";
@@ -10,6 +13,30 @@ const auth = new AuthServer(withoutSearch);
 const { call, newKey } = auth;
 
 describe("roles", () => {
+  it.each(["worker", "app"])("the permissions of the role %s allow no change that this role may not make", (role) => {
+    const needed = accesses.filter(({ roles, caller }) => roles.includes(role) && caller !== Caller.anybody);
+    const copy = new CustomRole(needed.map(({ resource, action }) => ({ resource, actions: [action] })));
+    const extra = accesses.filter((one) => one.action !== "read" && copy.allows(one) && !one.roles.includes(role));
+    // Replaying codeQ's dead letters only retries them, which `app` may do one by one.
+    expect(extra.map(({ method }) => method.name)).toEqual(role === "app" ? ["ReplayDeadLetters"] : []);
+  });
+
+  it("a commit adds jobs only with the permission to enqueue", async () => {
+    await call(
+      "POST",
+      "/auth/roles",
+      { name: "committer", permissions: [{ resource: "jobs", actions: ["step"] }] },
+      admin,
+    );
+    const key = as(await newKey({ name: "committer", role: "committer" }));
+    const rest = auth.server.rest.with(admin);
+    const path = `/jobs/${await rest.add("commits")}/step`;
+    const { fence } = await rest.take("commits");
+    expect((await call("POST", path, { fence, jobs: [{ queue: "commits" }] }, key)).status).toBe(403);
+    expect((await call("POST", path, { fence }, key)).status).toBe(200);
+    await call("DELETE", "/auth/roles/committer", undefined, admin);
+  });
+
   it("a custom role grants by resource and action, and is taken away again", async () => {
     expect(
       await call(

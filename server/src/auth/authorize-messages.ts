@@ -1,5 +1,5 @@
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
-import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { LifecycleStreamRequestSchema, StepRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
 import {
   type Access,
@@ -53,11 +53,14 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
     };
+  const isCommit = access.method === WorkerService.method.step;
   const inner = access.cost === undefined ? handler : batch(access, access.cost, handler, checks.limits);
   return {
     kind: "unary",
     handle(call, request) {
       checkAgain(call);
+      if (isCommit && principalOf(call)?.identity.may(enqueueAccess) === false && countCommittedJobs(request) !== 0)
+        throw checks.denyPart(call, enqueueAccess);
       return inner.handle(call, request);
     },
   };
@@ -110,6 +113,8 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
 }
 
 const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions);
+const enqueueAccess = accessTo(WorkerService.method.enqueue);
+const countCommittedJobs = countOf(StepRequestSchema.field.jobs);
 const workerParts = [
   { count: countOf(LifecycleStreamRequestSchema.field.acks), access: accessTo(WorkerService.method.ackBatch) },
   { count: countOf(LifecycleStreamRequestSchema.field.fetchCount), access: accessTo(WorkerService.method.fetchBatch) },
@@ -120,7 +125,7 @@ const workerParts = [
 /** Returns the rule of a method. Each part of a frame needs the permission of the call that it replaces. */
 export function ruleOfMethod(method: DescMethod): Access {
   if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
-  const parts = [...workerParts.map(({ access }) => access), accessTo(WorkerService.method.enqueue)];
+  const parts = [...workerParts.map(({ access }) => access), enqueueAccess];
   return { ...accessTo(method), parts };
 }
 

@@ -258,8 +258,9 @@ export const methods = {
     {"name":"checkpoint","kind":"json","help":["A replacement checkpoint, as JSON.","It requires {revise}.","If you omit it, the job keeps its checkpoint."]},
     {"name":"note","kind":"text","help":["Why you are rejecting the job.","Corvo stores the note on the job.","With {revise}, the worker also receives it as revision_note."]},
     {"name":"hold_id","kind":"text","help":["The ID of the hold or question that you are deciding on.","You must set this flag to answer a question.","Without it, the request applies to the first of the job's holds."]},
-    {"name":"from_step","kind":"text","help":["Runs the revised job again from this step, by removing the step's record and the records of all steps that followed it.","It requires {revise}.","By default, the job keeps its recorded steps, but a new payload or checkpoint always makes it ask its questions again."]},
+    {"name":"from_step","kind":"text","help":["Runs the revised job again from this step, by removing the step's record and the records of all steps that followed it.","It requires {revise}."]},
     {"name":"from_start","kind":"bool","help":["Runs the revised job again from the beginning, by removing all of its steps.","It requires {revise}."]},
+    {"name":"keep_steps","kind":"bool","help":["Keeps the recorded steps, although they were computed from the old payload or checkpoint.","If you replace either of those for a job with steps, you must set this flag, {from_step} or {from_start}.","The job then asks its questions again, whichever you choose.","It requires {revise}."]},
   ]},
   moveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/move","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -597,8 +598,9 @@ export const methods = {
   ]},
   declareSchedules: {"routes":[{"verb":"PUT","path":"/api/v1/schedule-sets/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule set, which is usually the name of your application."]},
-    {"name":"schedules","kind":"object","repeated":true,"help":["All schedules in the set, each with a different name.","An empty list deletes the set's schedules.","An existing schedule with one of these names joins the set, but the request fails if that schedule belongs to another set.","The individual schedules cannot have {request_id} or {validate_only}."]},
+    {"name":"schedules","kind":"object","repeated":true,"help":["All schedules in the set, each with a different name.","An empty list deletes the set's schedules.","The request fails if a schedule with one of these names exists outside the set, but see {take_over}.","The individual schedules cannot have {request_id} or {validate_only}."]},
     {"name":"force","kind":"bool","help":["Makes this version of the set take effect immediately, even if a newer version exists.","Use it in a deploy script that declares the set only once."]},
+    {"name":"take_over","kind":"bool","help":["Moves existing schedules with the listed names into the set, unless they belong to another set.","The set can then change and delete them, so you also need the permission schedules:write."]},
   ]},
   deleteScheduleSet: {"routes":[{"verb":"DELETE","path":"/api/v1/schedule-sets/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule set."]},

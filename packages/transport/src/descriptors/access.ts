@@ -161,7 +161,7 @@ function isText(field: DescField): boolean {
     : field.scalar === scalarString;
 }
 
-/** The valid actions: `read`, `write`, `delete`, and the last segments of some REST paths. */
+/** The valid actions. A custom role with `write` has all of them except `read`. */
 const actions = new Set([
   "read",
   "write",
@@ -177,6 +177,13 @@ const actions = new Set([
   "hold",
   "move",
   "replay",
+  "requeue",
+  "priority",
+  "step",
+  "enqueue",
+  "configure",
+  "declare",
+  "subscribe",
 ]);
 const noSideEffects = 1;
 const scalarString = 9;

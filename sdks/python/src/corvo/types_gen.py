@@ -124,7 +124,7 @@ SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
-HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant"]
+HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"]
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""

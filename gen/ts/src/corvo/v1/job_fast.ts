@@ -514,6 +514,7 @@ export class RejectJobRequestReader extends Reader {
   fromStepStart = 0;
   fromStepEnd = 0;
   fromStart = false;
+  keepSteps = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -537,6 +538,7 @@ export class RejectJobRequestReader extends Reader {
     this.fromStepStart = 0;
     this.fromStepEnd = 0;
     this.fromStart = false;
+    this.keepSteps = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -717,6 +719,22 @@ export class RejectJobRequestReader extends Reader {
           }
           break;
         }
+        case 128: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.keepSteps = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.keepSteps = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -754,6 +772,7 @@ export const RejectJobRequestTag = {
   holdId: 1002,
   fromStep: 1010,
   fromStart: 1016,
+  keepSteps: 1024,
 } as const;
 
 /** What `encodeRejectJobRequest` writes. What is absent or zero is not written. */
@@ -768,6 +787,7 @@ export interface RejectJobRequestInit {
   holdId?: string | Uint8Array;
   fromStep?: string | Uint8Array;
   fromStart?: boolean;
+  keepSteps?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RejectJobRequest, without a length before them. */
@@ -781,6 +801,7 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 1002, init.holdId);
   if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 1010, init.fromStep);
   if (init.fromStart !== undefined && init.fromStart) putBool(w, 1016, init.fromStart);
+  if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 1024, init.keepSteps);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

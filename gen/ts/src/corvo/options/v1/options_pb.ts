@@ -412,10 +412,10 @@ export type Access = Message<"corvo.options.v1.Access"> & {
   resource: string;
 
   /**
-   * Action in the permissions of custom roles. `read` for methods that change nothing, also if they are a POST.
-   * Otherwise `pause`, `resume`, `drain`, `clear`, `retry`, `cancel`, `approve`, `reject`, `hold`, `move` or `replay`
-   * if the path ends with this word, else `delete` or `write`. The rate limiter has a separate limit for `read`, and
-   * the audit log does not contain such calls.
+   * The action in the permissions of custom roles. Use `read` for a method that changes nothing, even if it is a POST.
+   * Such methods have their own rate limit, and are not in the audit log. A role with `write` may perform every other
+   * action on the resource, so use `write` only if whoever may call this method may also make all those changes.
+   * Otherwise use a narrower action, such as `pause`, `cancel`, `configure` or `delete`.
    *
    * @generated from field: string action = 2;
    */
