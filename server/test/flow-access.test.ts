@@ -37,6 +37,16 @@ describe.each(layouts)("$name", (layout) => {
     expect(await manage(scoped, "own")).toEqual(Array(6).fill(200));
   });
 
+  it("a limit stays closed to a key with a queue scope while jobs outside the scope use it", async () => {
+    const [all, scoped] = [await clientOf(auth, "operator", "acme"), await clientOf(auth, "operator", "acme", "mine")];
+    await all.call("PUT", "limits/narrowed", { queues: ["mine", "theirs"], concurrency: 1 });
+    const id = await all.add("theirs", { flow: { limits: [{ name: "narrowed", key: "ada@example.com" }] } });
+    await all.call("PUT", "limits/narrowed", { queues: ["mine"], concurrency: 1 });
+    expect(await manage(scoped, "narrowed")).toEqual(Array(6).fill(403));
+    await all.post(`jobs/${id}/cancel`);
+    expect(await manage(scoped, "narrowed")).toEqual(Array(6).fill(200));
+  });
+
   it("other namespaces neither see nor change a limit, a group or a sequence", async () => {
     const acme = await clientOf(auth, "operator", "acme");
     await acme.call("PUT", "limits/secret", { queues: ["q"], concurrency: 1 });

@@ -83,16 +83,26 @@ test("a repeated declaration writes neither a log entry nor an audit record", as
   expect(JSON.stringify(await get("/audit-logs")).split("/schedule-sets/quiet").length - 1).toBe(2);
 });
 
-test("a set adopts a schedule that was made by hand, and then only the set changes or deletes it", async () => {
+test("a set takes over a schedule only on request, and then only the set changes or deletes it", async () => {
   const { daily, declare, names } = setNamed("own");
   expect((await call("POST", "/schedules", { ...daily("a"), set: "forged" }, admin)).json.field).toBe("set");
   const { id } = (await call("POST", "/schedules", daily("a"), admin)).json;
-  expect(await declare("a")).toMatchObject({ created: 0, updated: 1 });
+  const permissions = [{ resource: "schedule-sets", actions: ["write"] }];
+  await call("POST", "/auth/roles", { name: "declarer", permissions }, admin);
+  const declarer = as(await newKey({ name: "declarer", role: "declarer" }));
+  expect(await declare("a", {}, declarer)).toMatchObject({ reason: "WRONG_STATE", field: "schedules[0].name" });
+  expect((await declare("a", { take_over: true }, declarer)).error).toContain("schedules:write is needed");
+  expect(await declare("a", { take_over: true })).toMatchObject({ created: 0, updated: 1 });
   expect(await get("/schedules/own.a")).toMatchObject({ id, set: "own" });
   const declared = { reason: "WRONG_STATE", error: expect.stringContaining('in the schedule set "own"') };
   expect((await call("POST", "/schedules", daily("a"), admin)).json).toMatchObject(declared);
   expect((await call("DELETE", "/schedules/own.a", undefined, admin)).json).toMatchObject(declared);
-  const rival = await call("PUT", "/schedule-sets/rival", { schedules: [daily("b"), daily("a")] }, admin);
+  const rival = await call(
+    "PUT",
+    "/schedule-sets/rival",
+    { schedules: [daily("b"), daily("a")], take_over: true },
+    admin,
+  );
   expect(rival.json).toMatchObject({ reason: "WRONG_STATE", field: "schedules[1].name" });
   expect((await call("GET", "/schedules/own.b", undefined, admin)).status).toBe(404);
   expect((await call("DELETE", "/schedule-sets/own", undefined, admin)).json).toEqual({ deleted: 1 });

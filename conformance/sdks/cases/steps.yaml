@@ -306,7 +306,7 @@
 
 - name: "a job with a revised payload asks again, and repeats {what}"
   each:
-    - { what: no step, option: fromStart, value: false, runs: 2 }
+    - { what: no step, option: keepSteps, value: true, runs: 2 }
     - { what: the chosen step, option: fromStep, value: b, runs: 3 }
     - { what: all steps, option: fromStart, value: true, runs: 4 }
   steps:

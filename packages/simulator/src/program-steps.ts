@@ -103,6 +103,7 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
         payload: rng.pick(["", '"child"']),
         checkpoint: "",
         note: "again",
+        keepSteps: !from.fromStart && !from.fromStep,
         ...from,
       } as const;
       return { do: "onJob", job: job("held"), holdsAgo: rng.pick([0, 1, undefined]), command };

@@ -114,7 +114,8 @@ export class CorvoClient extends ClientBase {
   /**
    * Returns a held job to its queue with changes, and resets its attempts. Pass at least one of a new `payload` or
    * `checkpoint` (each at most 256 KiB as JSON), or a `note` (at most 4 KiB) that the handler reads from
-   * `job.revisionNote`. The job keeps its recorded steps, but asks its questions again after a new payload or checkpoint.
+   * `job.revisionNote`. If you replace the payload or checkpoint of a job with recorded steps, you must also pass
+   * `fromStep`, `fromStart` or `keepSteps`, and the job asks its questions again.
    */
   async revise(
     id: string,
@@ -128,6 +129,8 @@ export class CorvoClient extends ClientBase {
       fromStep?: string;
       /** Runs all steps again. */
       fromStart?: boolean;
+      /** Keeps the recorded steps, although they were computed from the old payload or checkpoint. */
+      keepSteps?: boolean;
     } & ChangeOptions,
   ): Promise<void> {
     const names = {
@@ -137,9 +140,10 @@ export class CorvoClient extends ClientBase {
       holdId: true,
       fromStep: true,
       fromStart: true,
+      keepSteps: true,
     } as const;
     checkOptions("a revision", revision, { ...changeOptionNames, ...names });
-    const { holdId, fromStep, fromStart = false } = revision;
+    const { holdId, fromStep, fromStart = false, keepSteps = false } = revision;
     const request = {
       jobId: id,
       revise: true,
@@ -149,6 +153,7 @@ export class CorvoClient extends ClientBase {
       holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
       fromStep: fromStep === undefined ? undefined : checkedText(notEmpty("fromStep", fromStep), "fromStep"),
       fromStart: checkedType("fromStart", fromStart, "boolean"),
+      keepSteps: checkedType("keepSteps", keepSteps, "boolean"),
     };
     await this.caller.change(revision, (call, requestId) => this.rpc.jobs.rejectJob({ ...request, requestId }, call));
   }

@@ -151,6 +151,8 @@ export const relations = {
   RejectJobRequest: [
     when("from_start", true, { properties: { from_step: noText } }),
     when("from_start", true, revises),
+    when("keep_steps", true, { properties: { from_step: noText, from_start: { not: { const: true } } } }),
+    when("keep_steps", true, revises),
     whenGiven("from_step", revises),
     // Unlike other fields, a payload counts as given even if it is `null`.
     implies({ required: ["payload"] }, revises),

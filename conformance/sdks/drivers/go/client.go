@@ -23,6 +23,7 @@ type args struct {
 
 	HoldID, FromStep *string
 	FromStart        bool
+	KeepSteps        bool
 
 	UniqueKey string
 	Value     json.RawMessage
@@ -281,7 +282,7 @@ var clientVerbs = map[string]clientVerb{
 		if a.FromStart {
 			options = append(options, corvo.WithFromStart())
 		}
-		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note}, options...)
+		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note, KeepSteps: a.KeepSteps}, options...)
 	}),
 	"invoke": invoke,
 	"batches.create": func(ctx context.Context, c *corvo.Client, a args) (any, error) {

@@ -152,7 +152,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         return view(await client(args).job(args["id"]))
 
     async def revise(args: Args) -> None:
-        words = given(args, "payload", "checkpoint", "note", "holdId", "fromStep", "fromStart")
+        words = given(args, "payload", "checkpoint", "note", "holdId", "fromStep", "fromStart", "keepSteps")
         await client(args).revise(args["id"], **words)
 
     async def invoke(args: Args) -> Args:

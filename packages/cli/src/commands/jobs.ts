@@ -35,12 +35,13 @@ export const reject = rpcCommand("rejectJob", {
     "corvo reject - < ids.txt",
   ],
   notes: [
-    "A rejected job becomes dead, and is held again if you retry it. With --revise, the job becomes pending again with a full set of attempts. It keeps its recorded steps unless you pass --from-step or --from-start.",
+    "A rejected job becomes dead, and is held again if you retry it. With --revise, the job becomes pending again with a full set of attempts. If you replace the payload or checkpoint of a job with recorded steps, choose which steps run again with --from-step, --from-start or --keep-steps.",
     "To reject a question, pass the --hold-id that corvo explain shows with it. The job then continues, and its handler receives the rejection.",
   ],
-  prepare({ request: { revise, payload, checkpoint, from_step, from_start } }) {
+  prepare({ request: { revise, payload, checkpoint, from_step, from_start, keep_steps } }) {
     if (!revise && (payload || checkpoint)) throw usageFailure("--payload and --checkpoint need --revise");
-    if (!revise && (from_step || from_start)) throw usageFailure("--from-step and --from-start need --revise");
+    if (!revise && (from_step || from_start || keep_steps))
+      throw usageFailure("--from-step, --from-start and --keep-steps need --revise");
   },
   success: (_, { request }) => `Job ${request.job_id} ${request.revise ? "returned" : "rejected"}`,
 });

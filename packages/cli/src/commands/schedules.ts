@@ -96,7 +96,10 @@ const declare: CommandSpec = {
   summary: "create, update and delete a named set of schedules in one step",
   mutates: true,
   examples: [`corvo schedule declare reports '${exampleSet}'`, `corvo schedule declare reports '{"schedules": []}'`],
-  flags: [requestIdFlag],
+  flags: [
+    { flags: "--take-over", description: "move existing schedules with the same names into the set" },
+    requestIdFlag,
+  ],
   notes: [
     "This atomically creates or updates the schedules that you pass, and deletes all other schedules in the set. Each schedule has the same fields as the body of POST /api/v1/schedules.",
     "Do not use this command for a set that your workers declare in code. The workers would overwrite your changes after about a minute.",
@@ -105,7 +108,13 @@ const declare: CommandSpec = {
     const { text: json } = await readJsonObject(session.io, "schedules", given, exampleSet);
     if (!Array.isArray(JSON.parse(json).schedules))
       throw usageFailure('the JSON must contain an array named "schedules"', `for example ${exampleSet}`);
-    const request = { ...rawFields(json), name: set, force: true, request_id: flags.requestId };
+    const request = {
+      take_over: flags.takeOver,
+      ...rawFields(json),
+      name: set,
+      force: true,
+      request_id: flags.requestId,
+    };
     const response = await session.client.call("declareSchedules", request);
     const { created, updated, deleted } = response.body;
     session.printChange(

@@ -59,6 +59,7 @@ export interface Revision {
   readonly hasNewInput: boolean;
   readonly fromStep: string;
   readonly fromStart: boolean;
+  readonly keepSteps: boolean;
 }
 
 /** The result of a successful ack. */

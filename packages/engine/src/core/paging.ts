@@ -1,5 +1,6 @@
 // Pagination for queries that list the rows of a table.
 
+import { canAccessRow } from "./resolve.js";
 import type { State } from "./state.js";
 import type { AnyRow, Table } from "./table.js";
 import type { Tenant } from "./tenant.js";
@@ -35,14 +36,14 @@ export interface Page<R> {
 
 /**
  * Returns one page of the tenant's rows, newest first. `read` returns undefined to skip a row cheaply. Otherwise it
- * returns the record, whether the tenant may see it, and the number of chain steps that were read for it.
+ * returns the record, and the number of chain steps that were read for it.
  */
 export function pageOfNewest<R extends AnyRow, T>(
   s: State,
   tenant: Tenant,
   table: Table<R>,
   { after, max, lookMax = 100_000 }: PageQuery,
-  read: (row: R) => { record: T; isShown: boolean; steps: number } | undefined,
+  read: (row: R) => { record: T; steps: number } | undefined,
 ): Page<T> {
   const found: T[] = [];
   const below = Number(after);
@@ -53,8 +54,9 @@ export function pageOfNewest<R extends AnyRow, T>(
     if (below !== 0 && row.serial >= below) continue;
     if (bytes >= pageBytesMax) return { found, next };
     const item = tenant.allNamespaces || row.namespace === tenant.namespace ? read(row) : undefined;
-    if (left-- === 0 || (item?.isShown && found.length === max)) return { found, next };
-    if (item?.isShown) found.push(item.record);
+    const isShown = item !== undefined && canAccessRow(s, table, row, tenant);
+    if (left-- === 0 || (isShown && found.length === max)) return { found, next };
+    if (isShown) found.push(item.record);
     if (item !== undefined) bytes += recordBytes(row.byteLength, item.steps);
     next = String(row.serial);
   }

@@ -1,5 +1,5 @@
 // The only way from a name or an ID that a caller sent to a job, queue or row. What belongs to another tenant is not
-// found here.
+// found here, unless the function's name ends with `Unchecked`. `test/access.test.ts` lists who may use those.
 //
 // Each namespace has its own names. A tenant may prefix a name with its own namespace (`acme::mail`), and a tenant of all
 // namespaces with any. A name that exists exactly as written is never split.
@@ -20,6 +20,7 @@ import { JobState } from "./tables/job-table.js";
 import { Queue } from "./tables/queues.js";
 import { Hashed } from "./tables/rolling-hash.js";
 import {
+  canAccessOwner,
   findNamespace,
   getOrCreateNamespace,
   serverTenant,
@@ -77,6 +78,12 @@ export function liveJobRow(s: State, seq: number): number {
   return s.sequences.get(seq);
 }
 
+/** Works like `liveJobRow`, but also returns -1 if the tenant may not see the job, for example because it was moved. */
+export function visibleJobRow(s: State, tenant: Tenant, seq: number): number {
+  const row = liveJobRow(s, seq);
+  return row !== -1 && isVisible(s, row) && canAccess(tenant, s.queueOfJob(row)) ? row : -1;
+}
+
 /** Returns false for a job whose queue was cleared or destroyed, and whose row has not been freed yet. */
 export function isVisible(s: State, row: number): boolean {
   const queue = s.queues.of(s.jobs.queue(row));
@@ -115,20 +122,26 @@ function isNamespaceByte(b: number): boolean {
   return (b >= 0x61 && b <= 0x7a) || (b >= 0x30 && b <= 0x39) || b === dash;
 }
 
-/** Finds a queue by the name that the current tenant sent. A queue that the tenant may not see is not found. */
-export function findQueue(s: State, buf: Uint8Array, start: number, end: number): Queue | undefined {
-  const queue = findQueueOf(s, s.tenant, buf, start, end);
-  return queue === undefined || canAccess(s.tenant, queue) ? queue : undefined;
+/** Finds a queue by the name that a tenant uses for it. A queue that the tenant may not see is not found. */
+export function findQueue(s: State, buf: Uint8Array, start: number, end: number, tenant = s.tenant): Queue | undefined {
+  const queue = findQueueUnchecked(s, tenant, buf, start, end);
+  return queue === undefined || canAccess(tenant, queue) ? queue : undefined;
+}
+
+/** Works like `findQueue`, for a name that is not part of a larger buffer. */
+export function findQueueNamed(s: State, tenant: Tenant, queueName: Key): Queue | undefined {
+  const bytes = keyBytesOf(queueName);
+  return findQueue(s, bytes, 0, bytes.length, tenant);
 }
 
 /** Finds a queue by its full name, as archive records store it. */
 export function findQueueByFullName(s: State, buf: Uint8Array, start: number, end: number): Queue | undefined {
-  const queue = findQueueOf(s, serverTenant, buf, start, end);
+  const queue = findQueueUnchecked(s, serverTenant, buf, start, end);
   return queue === undefined || canAccess(s.tenant, queue) ? queue : undefined;
 }
 
 /** Finds a queue by a stored name, as the given tenant would mean it. It does not check the caller's access. */
-export function findQueueOf(s: State, tenant: Tenant, buf: Uint8Array, start: number, end: number): Queue | undefined {
+function findQueueUnchecked(s: State, tenant: Tenant, buf: Uint8Array, start: number, end: number): Queue | undefined {
   const queue = s.queues.find(tenant.namespace, buf, start, end);
   if (queue !== undefined) return queue;
   splitName(s, tenant, buf, start, end);
@@ -256,7 +269,7 @@ export function fullNameOf(s: State, namespace: number, buf: Uint8Array, start: 
 
 /** Returns the tenant of the namespace that a job would belong to if it were added to this queue. */
 export function tenantOfQueue(s: State, buf: Uint8Array, start: number, end: number): Tenant {
-  const queue = findQueueOf(s, s.tenant, buf, start, end);
+  const queue = findQueueUnchecked(s, s.tenant, buf, start, end);
   if (queue === undefined) splitName(s, s.tenant, buf, start, end);
   return tenantOf(queue === undefined ? name.namespace : queue.namespace);
 }
@@ -302,8 +315,30 @@ export function recordState(
   return cohort === undefined || (!isMarked && cohort.marks > 0 && s.deleted.has(seq, cohort.id)) ? 0 : state;
 }
 
+/** Reports whether a tenant may access a row, by the row's owner and the table's rule `allows`. */
+export function canAccessRow<R extends AnyRow>(s: State, table: Table<R>, row: R, tenant = s.tenant): boolean {
+  if (tenant.allNamespaces) return true;
+  return canAccessOwner(tenant, row.namespace) && (table.spec.allows?.(s, tenant, row) ?? tenant.inScope === undefined);
+}
+
+/** Returns the rows that a tenant may access, oldest first. */
+export function visibleRows<R extends AnyRow>(s: State, table: Table<R>, tenant: Tenant): R[] {
+  return [...table.rows(s)].filter((row) => canAccessRow(s, table, row, tenant));
+}
+
 /** Finds the row that a tenant means by a name, which may have a namespace prefix. */
 export function findNamed<R extends AnyRow>(s: State, table: Table<R>, key: Key, tenant = s.tenant): R | undefined {
+  const row = findNamedUnchecked(s, table, key, tenant);
+  return row && canAccessRow(s, table, row, tenant) ? row : undefined;
+}
+
+/** Works like `findNamed`, but ignores the table's rule. Use it to find out whether a name is taken in the namespace. */
+export function findNamedUnchecked<R extends AnyRow>(
+  s: State,
+  table: Table<R>,
+  key: Key,
+  tenant = s.tenant,
+): R | undefined {
   const bytes = keyBytesOf(key);
   const row = table.find(s, tenant.namespace, bytes);
   if (row !== undefined) return row;
@@ -313,11 +348,11 @@ export function findNamed<R extends AnyRow>(s: State, table: Table<R>, key: Key,
 
 /** Finds a row like `findNamed`. For a tenant of all namespaces, it also searches the other namespaces. */
 export function findVisible<R extends AnyRow>(s: State, table: Table<R>, key: Key, tenant = s.tenant): R | undefined {
-  return findNamed(s, table, key, tenant) ?? (tenant.allNamespaces ? findAnywhere(s, table, key) : undefined);
+  return findNamed(s, table, key, tenant) ?? (tenant.allNamespaces ? findAnywhereUnchecked(s, table, key) : undefined);
 }
 
 /** Finds a row in any namespace. The caller must check that the tenant may see it. */
-export function findAnywhere<R extends AnyRow>(s: State, table: Table<R>, key: Key): R | undefined {
+export function findAnywhereUnchecked<R extends AnyRow>(s: State, table: Table<R>, key: Key): R | undefined {
   const bytes = keyBytesOf(key);
   for (let namespace = 0; namespace < s.namespaceNames.length; namespace++) {
     const row = table.find(s, namespace, bytes);

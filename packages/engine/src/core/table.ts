@@ -10,6 +10,7 @@ import { decode, encode, encodeUtf8, noBytes, numericKey, textOf } from "./table
 import type { EntityTable } from "./tables/entities.js";
 import { ensure } from "./tables/invariant.js";
 import type { Pages } from "./tables/pages.js";
+import type { Tenant } from "./tenant.js";
 
 export interface TableSpec<R = AnyRow> {
   /** Identifies the table in snapshots. Choose an unused number from 1 to 63, and never change it. */
@@ -19,6 +20,11 @@ export interface TableSpec<R = AnyRow> {
    * manages. Rows of the server live in shard 0.
    */
   readonly owner: "server" | "namespace" | "job";
+  /**
+   * Decides whether a tenant may access a row of its own namespace. The lookups in `resolve.ts` apply this rule. By default,
+   * an API key with a queue scope can access no row, and all other keys can access every row.
+   */
+  allows?(s: State, tenant: Tenant, row: R): boolean;
   /** For the rows of a job: the fields of the row's message that may hold a reference to a value. See `values.ts`. */
   readonly valueFields?: readonly DescField[];
   /**

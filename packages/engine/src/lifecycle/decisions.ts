@@ -163,6 +163,7 @@ function revise(s: State, row: number, hold: Hold, note: Uint8Array, r: RejectJo
     hasNewInput: r.payloadJsonEnd > r.payloadJsonStart || r.checkpointJsonEnd > r.checkpointJsonStart,
     fromStep: textOf(r.buf, r.fromStepStart, r.fromStepEnd),
     fromStart: r.fromStart,
+    keepSteps: r.keepSteps,
   };
   const refusal = revisionRefusal(s, row, hold, note, revision);
   if (refusal !== undefined) return refusal;

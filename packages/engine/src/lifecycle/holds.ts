@@ -9,10 +9,12 @@ import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { asciiWord, quoted, timestamp } from "@corvo/protocol";
+import { defer } from "../core/command.js";
 import { readDocument, updateFacts } from "../core/document.js";
 import type { Decision, HoldRules } from "../core/hold-rules.js";
 import { assign, enter, leave, makePending } from "../core/lists.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../core/reasons.js";
+import { isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { decode, encode, encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
@@ -71,6 +73,16 @@ function saveHolds(s: State, row: number, holds: Hold[], holdsTotal = readDocume
 /** Holds an unfinished job, and tells the subscribers. */
 export function holdJob(s: State, row: number, content: NewHold): void {
   announceHold(s, row, addHold(s, row, content));
+}
+
+/** Holds a job that is being added or retried. That happens at the end of the command, before any fetch can see the job. */
+export function holdLater(s: State, row: number, content: NewHold): void {
+  const seq = s.jobs.seq(row);
+  const run = (): void => {
+    const now = liveJobRow(s, seq);
+    if (now !== -1 && isVisible(s, now)) holdJob(s, now, content);
+  };
+  defer(s, { namespace: s.tenant.namespace, run });
 }
 
 /** Holds an unfinished job without an event. A running job loses its lease, and a delayed job keeps its due time. */

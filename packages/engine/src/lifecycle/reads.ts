@@ -14,7 +14,7 @@ import type { SlotsOf } from "../core/reasons.js";
 import {
   canAccess,
   findJob,
-  findQueueOf,
+  findQueueNamed,
   findSeq40,
   isVisible,
   liveJobRow,
@@ -728,9 +728,7 @@ export class JobReads {
   protected queueNamed(name: string | Uint8Array): Queue | undefined {
     const { state, tenant } = this;
     if (typeof name === "string" && tenant.allNamespaces) return state.queues.byName.get(name);
-    const bytes = typeof name === "string" ? encodeUtf8(name) : name;
-    const queue = findQueueOf(state, tenant, bytes, 0, bytes.length);
-    return queue !== undefined && canAccess(tenant, queue) ? queue : undefined;
+    return findQueueNamed(state, tenant, name);
   }
 
   private rowOf({ createdMs, seq40 }: ParsedId): number {

@@ -63,13 +63,16 @@ const messageRules = new Map([
     const field = queue ? "unique_key" : uniqueKey ? "queue" : "job_id";
     return violation("REQUIRED", field, 'Identify the job either by "job_id", or by both "queue" and "unique_key".');
   }),
-  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson, fromStep, fromStart }) => {
+  rule(RejectJobRequestSchema, ({ revise, payloadJson, checkpointJson, fromStep, fromStart, keepSteps }) => {
+    if (keepSteps && (fromStep !== "" || fromStart))
+      return conflict("keep_steps", fromStart ? "from_start" : "from_step");
     if (fromStep !== "" && fromStart) return conflict("from_start", "from_step");
     const changes = {
       payload_json: payloadJson,
       checkpoint_json: checkpointJson,
       from_step: fromStep,
       from_start: fromStart,
+      keep_steps: keepSteps,
     };
     const field = Object.entries(changes).find(([, value]) => value)?.[0];
     if (revise || field === undefined) return undefined;

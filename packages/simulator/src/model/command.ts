@@ -281,6 +281,7 @@ type HandWrittenCommand =
       holdId?: string;
       fromStep?: string;
       fromStart?: boolean;
+      keepSteps?: boolean;
     }
   | {
       verb: "setBudget";
@@ -372,7 +373,7 @@ export interface Grant {
   startNow?: true;
 }
 
-export type EnqueueStatus = "pending" | "scheduled" | "duplicate" | "merged" | "refused";
+export type EnqueueStatus = "held" | "pending" | "scheduled" | "duplicate" | "merged" | "refused";
 /** The outcome of one ack in a batch or frame. `refused` means that the item was invalid. */
 export type AckStatus =
   | "continued"

@@ -24,7 +24,9 @@ export const decisionCommands: Handlers = { approve: decide, reject: decide, rev
 export const isQuestion = ({ kind }: Hold): boolean => kind === "question";
 export const isBudgetHold = ({ kind }: Hold): boolean => ["budget", "job_budget", "reservation"].includes(kind);
 export const needsDecision = ({ kind }: Hold): boolean =>
-  ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected", "descendant"].includes(kind);
+  ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected", "descendant", "repetition"].includes(
+    kind,
+  );
 
 export function newHoldId(state: State, job: Job): string {
   const id = `hold_${state.nowMs.toString(36)}_${job.seq.toString(36)}_${(job.holdIds.length + 1).toString(36)}`;
@@ -140,6 +142,8 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
   if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
+  if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
+    return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
   if (payload) job.payload = payload;
   if (checkpoint) job.checkpoint = checkpoint;
   job.note = note;

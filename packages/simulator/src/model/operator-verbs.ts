@@ -10,7 +10,7 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
-import { findStep, rewindSteps } from "./steps.js";
+import { findStep, inOrderOfChange, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -69,8 +69,15 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (joinsLimits) joinLimits(state, job);
+  const work = job.steps.filter((step) => step.state === "completed" && step.kind !== "wait");
   if (ended(job) && verb !== "delete") rewindSteps(job, command);
-  return { kind: "done", status: steps[command.verb](state, job) };
+  const status = steps[command.verb](state, job);
+  const approval = inOrderOfChange(job.steps).findLast(({ approved }) => approved);
+  if (approval && work.some((step) => !job.steps.includes(step))) {
+    const reason = `the job would repeat completed steps without asking again in step "${approval.name}"`;
+    hold(state, job, { kind: "repetition", reason });
+  }
+  return { kind: "done", status };
 }
 
 /** Returns the error message that clients of Corvo 0.3 expect, if there is one. */

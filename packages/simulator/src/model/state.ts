@@ -43,6 +43,8 @@ export interface Job {
   /** Jobs are numbered from 1 in the order of their creation. */
   seq: number;
   queue: string;
+  /** The queue to which the job was added. */
+  firstQueue: string;
   state: JobState;
   payload: string;
   /** The highest priority is 0, and the lowest is 9. */

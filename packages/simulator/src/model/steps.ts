@@ -33,7 +33,7 @@ export function changeStep(state: State, job: Job, step: Step, change: Partial<S
   if (!isOpen(step)) Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version });
 }
 
-const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
+export const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
 
 /** Finishes a step and the waits for it, and resumes the job if it has been waiting for that. */
 export function finishStep(state: State, job: Job, step: Step, outcome: Partial<Step>): void {
@@ -85,7 +85,7 @@ export function forfeitReservations(state: State, job: Job): void {
     });
 }
 
-/** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
+/** Cancels a job's open steps, and at the end of the command their children, unless these are detached or moved. */
 export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
@@ -93,7 +93,7 @@ export function closeSteps(state: State, job: Job, among = job.steps): void {
     if (step.kind !== "call" || step.detached) continue;
     state.endings.push(() => {
       const child = state.jobs.get(step.childJobId);
-      if (!child || ended(child)) return;
+      if (!child || ended(child) || child.queue !== child.firstQueue) return;
       child.releaseReason = "its parent no longer waits for it";
       cancelJob(state, child);
     });

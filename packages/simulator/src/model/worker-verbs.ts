@@ -7,6 +7,7 @@ import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.j
 import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
+import { hold } from "./holds.js";
 import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
@@ -273,5 +274,7 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);
-  return { kind: "enqueued", jobId: added.jobId, status: added.status, logIndex: state.index };
+  const rejection = job.holds.find(({ kind }) => kind === "rejected");
+  if (rejection) hold(state, state.jobs.get(added.jobId)!, rejection);
+  return { kind: "enqueued", jobId: added.jobId, status: rejection ? "held" : added.status, logIndex: state.index };
 }

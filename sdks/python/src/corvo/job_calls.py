@@ -49,6 +49,7 @@ class JobCalls(ClientBase):
         hold_id: str | None = None,
         from_step: str | None = None,
         from_start: bool = False,
+        keep_steps: bool = False,
         request_id: str | None = None,
     ) -> None:
         """Returns a held job to its queue with changes, and resets its attempts.
@@ -58,8 +59,9 @@ class JobCalls(ClientBase):
             note: A message of at most 4 KiB, which the handler reads from `job.revision_note`.
             hold_id: The hold that you reviewed. The call raises `StaleHoldError` if it has ended. Default: the job's
                 first hold.
-            from_step, from_start: Runs the job again from this step, or from the beginning. By default, the job keeps
-                its recorded steps, but asks its questions again after a new payload or checkpoint.
+            from_step, from_start, keep_steps: Runs the job again from this step or from the beginning, or keeps its
+                recorded steps. If you replace the payload or checkpoint of a job with steps, you must choose one of
+                these, and the job asks its questions again.
         """
         request = jobs.RejectJobRequest(
             job_id=job_id,
@@ -70,6 +72,7 @@ class JobCalls(ClientBase):
             hold_id=None if hold_id is None else not_empty("hold_id", hold_id),
             from_step=None if from_step is None else not_empty("from_step", from_step),
             from_start=from_start,
+            keep_steps=keep_steps,
         )
         await self._change(request, jobs.RejectJobResponse, request_id)
 

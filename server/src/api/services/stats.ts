@@ -4,7 +4,7 @@ import { type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
 import { type Clock, pageSize, toMessage } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
-import { fullName, mayKnowQueue, ownName } from "../../auth/names.js";
+import { fullName, ownName } from "../../auth/names.js";
 import { type Principal, principalOf } from "../../auth/principal.js";
 import { readsOf } from "../../rpc/context.js";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
@@ -23,7 +23,7 @@ export const statsService = (deps: ServiceDeps): Handlers<typeof pb.StatsService
     const call = callOf(context);
     await applied(deps, call, Number(minIndex));
     const found = readsOf(deps, call).errorGroup(id);
-    if (found === undefined || !mayKnowQueue(principalOf(call), found.queue)) {
+    if (found === undefined) {
       setLogIndex(call, deps.replica.engine.appliedIndex);
       throw rejected("NOT_FOUND", `error group "${id}" not found`, { field: "id" });
     }
@@ -74,15 +74,13 @@ function stats(
 }
 
 function errorGroups(
-  { replica: { engine } }: ServiceDeps,
+  deps: ServiceDeps,
   call: Call,
   { queue, limit }: pb.ListErrorGroupsRequest,
 ): MessageInitShape<typeof pb.ListErrorGroupsResponseSchema> {
   const principal = principalOf(call);
   const wanted = fullName(principal, queue);
-  const found = engine
-    .errorGroups()
-    .filter((group) => (queue === "" || group.queue === wanted) && mayKnowQueue(principal, group.queue));
+  const found = readsOf(deps, call).errorGroups(Infinity, (name) => queue === "" || name === wanted);
   const groups = found.slice(0, pageSize(limit, 100)).map((group) => errorGroupMessage(principal, group));
   return { groups, total: BigInt(found.length) };
 }

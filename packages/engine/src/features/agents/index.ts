@@ -61,7 +61,7 @@ import {
 } from "../../core/owned-records.js";
 import { copyBytes, LazyValues, readValue, ValueUnreadable } from "../../core/read-values.js";
 import { type ExplainSubject, type Reason, ReasonCode } from "../../core/reasons.js";
-import { findSeq40, notFound, notLive } from "../../core/resolve.js";
+import { findSeq40, liveJobRow, notFound, notLive } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
@@ -74,7 +74,7 @@ import { storeValue } from "../../core/values.js";
 import { AckOutcome, complete } from "../../lifecycle/ack.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
-import { addHold, announceHold } from "../../lifecycle/holds.js";
+import { addHold, announceHold, holdJob, holdsIn, type NewHold } from "../../lifecycle/holds.js";
 import { agentCostOf, ancestorsOf, descendantsOf, maxCostOf } from "../../lifecycle/inheritance.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
@@ -360,6 +360,8 @@ function readIteration(s: State, job: JobRef, bytes: Uint8Array) {
 
 /** The stored form of what a replay copies from a job. */
 interface ReplaySource {
+  /** The copy of a rejected job is held, like a retry of that job. */
+  rejection: NewHold | undefined;
   job: JobRef;
   queue: string;
   request: Uint8Array;
@@ -391,6 +393,7 @@ function replaySource(s: State, job: number | ArchivedJobReader, from: number): 
     job: ref,
     queue: isLive ? s.queueOfJob(job).name : textOf(job.buf, job.queueStart, job.queueEnd),
     request: stored,
+    rejection: holdsIn(d).find(({ kind }) => kind === HoldKind.REJECTED),
     payload: stored.subarray(r.payloadJsonStart, r.payloadJsonEnd),
     checkpoint: record?.checkpointJson ?? buf.subarray(checkpointJsonStart, checkpointJsonEnd),
   };
@@ -456,9 +459,11 @@ function replay(s: State, c: Command): Refusal | undefined {
   );
   const inserted = capacityRefusal(s, added) ?? insert(s, added);
   if (isRefusal(inserted)) return inserted;
+  const row = liveJobRow(s, inserted.seq);
+  if (source.rejection !== undefined) holdJob(s, row, { ...source.rejection, id: "" });
   respond(s, EnqueueResponseSchema, {
     jobId: formatJobId(inserted.createdMs, inserted.seq),
-    status: "pending",
+    status: source.rejection ? "held" : "pending",
     logIndex: BigInt(s.appliedIndex),
   });
   return undefined;

@@ -8,21 +8,13 @@ import { entityId, parseEntityId, refuse } from "@corvo/protocol";
 import { perEntry } from "../../core/feature.js";
 import type { SharedSetting } from "../../core/hooks.js";
 import { quotaExceeded } from "../../core/quotas.js";
-import { fullNameRefusal, fullQueueName } from "../../core/resolve.js";
+import { canAccessRow, fullNameRefusal, fullQueueName, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type AnyRow, defineTable, type RowIn } from "../../core/table.js";
 import { encode } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { readTags } from "../../core/tags.js";
-import {
-  canAccessOwner,
-  ownerName,
-  ownerNumber,
-  serverTenant,
-  type Tenant,
-  tenantName,
-  writtenNameFor,
-} from "../../core/tenant.js";
+import { ownerName, ownerNumber, serverTenant, type Tenant, tenantName, writtenNameFor } from "../../core/tenant.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
 import { PolicyIndex } from "./policy-index.js";
 
@@ -63,7 +55,7 @@ export function addPolicy(s: State, request: SetApprovalPolicyRequest) {
 export function deletePolicy(s: State, { id }: { id: string }) {
   const parsed = parseEntityId(idPrefix, id);
   const row = parsed && policyTable.bySerial(s, parsed.serial);
-  if (row === undefined || row.createdMs !== parsed?.createdMs || !canAccessOwner(s.tenant, row.namespace))
+  if (row === undefined || row.createdMs !== parsed?.createdMs || !canAccessRow(s, policyTable, row))
     return refuse("NOT_FOUND", `approval policy not found: ${id}`, { field: "id" });
   sharedSettingChanged(s, row.namespace);
   removePolicy(s, row);
@@ -103,8 +95,8 @@ function readPolicy(s: State, tenant: Tenant, row: RowIn<typeof policyTable>) {
 
 /** Returns the policies that the tenant may see, newest first. */
 export function listPolicies(s: State, tenant: Tenant): PolicyRecord[] {
-  return [...policyTable.newestFirst(s)]
-    .filter((row) => canAccessOwner(tenant, row.namespace))
+  return visibleRows(s, policyTable, tenant)
+    .reverse()
     .map((row) => readPolicy(s, tenant, row));
 }
 

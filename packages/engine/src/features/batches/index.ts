@@ -63,6 +63,13 @@ const batchTable = defineTable({
   value: BatchFactsSchema,
   numbers: [...outcomeColumns, "createdMs", "completedMs"],
   flags: ["sealed", "completed"],
+  // A key's queue scope must include the queue of the callback, if the batch has one.
+  allows(s, tenant, batch) {
+    if (tenant.inScope === undefined) return true;
+    const { buf, callbackQueueStart, callbackQueueEnd } = batch.read(facts);
+    const queue = writtenNameFor(s, tenant, batch.namespace, textOf(buf, callbackQueueStart, callbackQueueEnd));
+    return queue === "" || tenant.inScope(queue);
+  },
 });
 type Batch = RowIn<typeof batchTable>;
 
@@ -110,8 +117,7 @@ export const batches = defineFeature({
     command(BatchService.method.sealBatch, (s, { batchId }) => {
       if (batchId === "") return refuse("REQUIRED", "batch_id is required", { field: "batch_id" });
       const batch = findVisible(s, batchTable, batchId);
-      if (batch === undefined || !isInScope(s, batch))
-        return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
+      if (batch === undefined) return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
       if (!batch.sealed) seal(s, batch);
       runDeferred(s);
       const id = batch.load().callbackJobId;
@@ -139,7 +145,7 @@ export const batches = defineFeature({
       if (r.batchIdEnd === r.batchIdStart) return undefined;
       const batch = namedBatch(s, r);
       const id = (): string => textOf(r.buf, r.batchIdStart, r.batchIdEnd);
-      if (batch === undefined || !isInScope(s, batch)) return linkNotFound(s, `batch "${id()}"`, "batch_id");
+      if (batch === undefined) return linkNotFound(s, `batch "${id()}"`, "batch_id");
       if (!batch.sealed) return undefined;
       return refuse(
         "WRONG_STATE",
@@ -247,13 +253,6 @@ function namedBatch(s: State, r: EnqueueRequestReader): Batch | undefined {
   return findNamed(s, batchTable, r.buf.subarray(r.batchIdStart, r.batchIdEnd));
 }
 
-/** A batch whose callback is outside the caller's queue scope does not exist for that caller. */
-function isInScope(s: State, batch: Batch): boolean {
-  if (s.tenant.inScope === undefined) return true;
-  const { buf, callbackQueueStart, callbackQueueEnd } = batch.read(facts);
-  return callbackRefusal(s, textOf(buf, callbackQueueStart, callbackQueueEnd)) === undefined;
-}
-
 function callbackRefusal(s: State, queue: string): Refusal | undefined {
   return queue === "" ? undefined : nameRefusal(s, queue, "callback_queue");
 }
@@ -320,8 +319,7 @@ function batchState(batch: Batch): BatchRecord["state"] {
 
 function findShownBatch(s: State, tenant: Tenant, id: string): BatchRecord | undefined {
   const batch = findVisible(s, batchTable, id, tenant);
-  const item = batch && readBatch(s, tenant, batch);
-  return item?.isShown ? item.record : undefined;
+  return batch && readBatch(s, tenant, batch).record;
 }
 
 /** Lists batches, newest first. An empty `state` matches all of them. */
@@ -344,5 +342,5 @@ function readBatch(s: State, tenant: Tenant, batch: Batch) {
     createdMs: batch.createdMs,
     completedMs: batch.completedMs,
   };
-  return { record, steps: 0, isShown: callbackQueue === "" || tenant.inScope?.(record.callbackQueue) !== false };
+  return { record, steps: 0 };
 }

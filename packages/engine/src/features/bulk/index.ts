@@ -27,7 +27,7 @@ import { command, defineFeature, internalCommand, onTimer, rawCommand, respond }
 import { hasRoomForData } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
 import { findOldest, hasRoomFor } from "../../core/quotas.js";
-import { findVisible, liveJobRow } from "../../core/resolve.js";
+import { findVisible, liveJobRow, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, noBytes, numericKey } from "../../core/tables/bytes.js";
@@ -126,6 +126,9 @@ const tasks = defineTable({
   numbers: ["processed", "affected", "notFound", "wrongState", "refused", "nextBlock", "endedMs", "stepMs"],
   integers: ["state"],
   flags: ["allNamespaces"],
+  // A task lists jobs of all the queues that its creator could access.
+  allows: (_s, { isConfinedAdmin, queueScope }, task) =>
+    task.allNamespaces ? isConfinedAdmin : queueScope === "" || queueScope === task.load().queueScope,
 });
 type Task = RowIn<typeof tasks>;
 /** The key is the task's serial and the block's number. */
@@ -141,7 +144,7 @@ export const bulk = defineFeature({
     internalCommand(Verb.BULK_START, BulkStartCommandSchema, startTask),
     rawCommand(Verb.BULK_CHUNK, runChunk),
     command(BulkService.method.cancelBulkTask, (s, { id }) => {
-      const task = findTask(s, s.tenant, id);
+      const task = findVisible(s, tasks, id);
       if (task === undefined) return refuse("NOT_FOUND", `bulk task "${id}" not found`, { field: "id" });
       if (task.state === BulkState.running) endTask(s, task, BulkState.cancelled);
       return { status: bulkStateNames[task.state] };
@@ -151,9 +154,11 @@ export const bulk = defineFeature({
   queries: {
     /** Returns the tenant's tasks, newest first. */
     bulkTasks: (s, tenant): BulkTaskRecord[] =>
-      [...tasks.newestFirst(s)].filter((task) => canAccessTask(tenant, task)).map((task) => readTask(s, tenant, task)),
+      visibleRows(s, tasks, tenant)
+        .reverse()
+        .map((task) => readTask(s, tenant, task)),
     bulkTask(s, tenant, id: string): BulkTaskRecord | undefined {
-      const task = findTask(s, tenant, id);
+      const task = findVisible(s, tasks, id, tenant);
       return task && readTask(s, tenant, task);
     },
     /** Returns the task that a request with this ID and hash has started, for as long as request IDs are remembered. */
@@ -312,17 +317,6 @@ function removeTask(s: State, task: Task): void {
 
 function findBlock(s: State, task: Task | undefined, number: number) {
   return task && blocks.find(s, task.namespace, numericKey(task.serial, number));
-}
-
-function canAccessTask(tenant: Tenant, task: Task): boolean {
-  return (
-    tenant.allNamespaces || (task.namespace === tenant.namespace && (tenant.isConfinedAdmin || !task.allNamespaces))
-  );
-}
-
-function findTask(s: State, tenant: Tenant, id: string): Task | undefined {
-  const task = findVisible(s, tasks, id, tenant);
-  return task && canAccessTask(tenant, task) ? task : undefined;
 }
 
 function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {

@@ -2,15 +2,15 @@
 // queue scope must have all queues of that chain in its scope.
 
 import { ChainFactsReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
-import { ChainReader, ChainStepReader, type EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { ChainReader, type EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isServerChainId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { perCommand, perEntry } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
-import { findNamed, queueRefusal } from "../../core/resolve.js";
+import { findNamedUnchecked, queueRefusal } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { writtenNameFor } from "../../core/tenant.js";
-import { type ChainRow, chainTable, onExitStep, onFailureStep } from "./tables.js";
+import { type ChainRow, chainTable, onExitStep, stepQueues } from "./tables.js";
 
 /** One command may join existing chains with this many steps in total. Comparing a step with a scope takes up to 4 µs. */
 export const joinedStepsMax = 30_000;
@@ -19,25 +19,10 @@ export const joinedStepsMax = 30_000;
 const comparedChains = perEntry(() => new Map<string, Map<number, { isInScope: boolean; steps: number }>>());
 /** The chains that the command has joined. Those from `ownSerial` on were created by the command itself. */
 const joinedChains = perCommand((s) => ({ ownSerial: s.entities.nextSerial, serials: new Set<number>(), steps: 0 }));
-const spec = new ChainReader();
-const step = new ChainStepReader();
 const facts = new ChainFactsReader();
 
 export function namedChain(s: State, r: EnqueueRequestReader, tenant = s.tenant): ChainRow | undefined {
-  return findNamed(s, chainTable, r.buf.subarray(r.chainIdStart, r.chainIdEnd), tenant);
-}
-
-/** Lists the queues of all steps and handlers of an encoded `Chain`. Throws a `WireError` if it is malformed. */
-export function stepQueues(chain: Uint8Array): { number: number; queue: Uint8Array }[] {
-  const read = (number: number, start: number, end: number) => {
-    const { queueStart, queueEnd } = step.read(chain, start, end);
-    return { number, queue: chain.subarray(queueStart, queueEnd) };
-  };
-  spec.read(chain);
-  const steps = Array.from({ length: spec.stepsCount }, (_, i) => read(i, spec.stepsStart[i], spec.stepsEnd[i]));
-  if (spec.hasOnFailure) steps.push(read(onFailureStep, spec.onFailureStart, spec.onFailureEnd));
-  if (spec.hasOnExit) steps.push(read(onExitStep, spec.onExitStart, spec.onExitEnd));
-  return steps;
+  return findNamedUnchecked(s, chainTable, r.buf.subarray(r.chainIdStart, r.chainIdEnd), tenant);
 }
 
 export function stepQueueField(number: number): string {
@@ -87,7 +72,10 @@ function compareWithScope(s: State, chain: ChainRow): { isInScope: boolean; step
   comparedChains(s).set(s.tenant.queueScope, known);
   if (!known.has(chain.serial)) {
     const isInScope = stepsRefusal(s, chain.read(facts)) === undefined;
-    known.set(chain.serial, { isInScope, steps: spec.stepsCount });
+    known.set(chain.serial, {
+      isInScope,
+      steps: new ChainReader().read(facts.buf, facts.chainStart, facts.chainEnd).stepsCount,
+    });
   }
   return known.get(chain.serial);
 }

@@ -27,7 +27,7 @@ import { chainNameFor, type Tenant, writtenNameFor } from "../../core/tenant.js"
 import { insertFollowUp } from "../../lifecycle/enqueue.js";
 import { handOverBatch } from "../batches/index.js";
 import { purgeRows } from "../batches/outcomes.js";
-import { chainRefusal, namedChain, stepQueues } from "./admission.js";
+import { chainRefusal, namedChain } from "./admission.js";
 import {
   addChainJob,
   type ChainRow,
@@ -40,6 +40,7 @@ import {
   onExitStep,
   onFailureStep,
   removeChain,
+  stepQueues,
 } from "./tables.js";
 
 const inChain = jobFlag(2);
@@ -130,7 +131,7 @@ function joinChain(s: State, row: number, r: EnqueueRequestReader, _queue: Queue
   const id = isNamed
     ? r.buf.subarray(r.chainIdStart, r.chainIdEnd)
     : entityId("chn_", s.logTimeMs, s.entities.nextSerial);
-  let chain = findNamed(s, chainTable, id);
+  let chain = findNamed(s, chainTable, id, tenantOfJob(s, row));
   if (chain === undefined) {
     chain = addNamed(s, chainTable, id, encode(ChainFactsSchema, { chain: r.buf.subarray(r.chainStart, r.chainEnd) }));
     chain.createdMs = s.logTimeMs;
@@ -238,8 +239,7 @@ function stepRequest(
 
 function findShownChain(s: State, tenant: Tenant, id: string): ChainRecord | undefined {
   const chain = findVisible(s, chainTable, id, tenant);
-  const item = chain && readChain(s, tenant, chain);
-  return item?.isShown ? item.record : undefined;
+  return chain && readChain(s, tenant, chain).record;
 }
 
 /** Lists chains, newest first. An empty `state` matches all of them. */
@@ -269,6 +269,5 @@ function readChain(s: State, tenant: Tenant, chain: ChainRow) {
     createdMs: chain.createdMs,
     endedMs: chain.endedMs,
   };
-  const isShown = [...byStep.values()].every(({ queue }) => tenant.inScope?.(queue) !== false);
-  return { record, isShown, steps: record.steps.length };
+  return { record, steps: record.steps.length };
 }

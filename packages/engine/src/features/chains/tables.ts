@@ -4,12 +4,14 @@
 // and hashes the value, so later jobs get rows of their own: one for each step, in a list that starts at the chain.
 
 import { type ChainFacts, ChainFactsSchema } from "@corvo/gen/corvo/internal/v1/batch_pb.js";
+import { ChainReader, ChainStepReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { encode, numericKey } from "../../core/tables/bytes.js";
+import { encode, numericKey, textOf } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
+import { writtenNameFor } from "../../core/tenant.js";
 
 export const chainStates = ["running", "completed", "exited", "failed", "cancelled"] as const;
 export type ChainState = (typeof chainStates)[number];
@@ -29,8 +31,29 @@ export const chainTable = defineTable({
   numbers: ["createdMs", "endedMs", "nextJob"],
   integers: ["step", "state"],
   flags: ["addedOnExit", "addedOnFailure"],
+  allows: (s, tenant, chain) =>
+    tenant.inScope === undefined ||
+    stepQueues(chain.load().chain).every(({ queue }) =>
+      tenant.inScope!(writtenNameFor(s, tenant, chain.namespace, textOf(queue))),
+    ),
 });
 export type ChainRow = RowIn<typeof chainTable>;
+
+const spec = new ChainReader();
+const stepReader = new ChainStepReader();
+
+/** Lists the queues of all steps and handlers of an encoded `Chain`. Throws a `WireError` if it is malformed. */
+export function stepQueues(chain: Uint8Array): { number: number; queue: Uint8Array }[] {
+  const read = (number: number, start: number, end: number) => {
+    const { queueStart, queueEnd } = stepReader.read(chain, start, end);
+    return { number, queue: chain.subarray(queueStart, queueEnd) };
+  };
+  spec.read(chain);
+  const steps = Array.from({ length: spec.stepsCount }, (_, i) => read(i, spec.stepsStart[i], spec.stepsEnd[i]));
+  if (spec.hasOnFailure) steps.push(read(onFailureStep, spec.onFailureStart, spec.onFailureEnd));
+  if (spec.hasOnExit) steps.push(read(onExitStep, spec.onExitStart, spec.onExitEnd));
+  return steps;
+}
 
 /** The newest job of one step. The key is the chain's serial and the step. `nextJob` is the serial of another such row. */
 export const chainJobTable = defineTable({

@@ -32,7 +32,7 @@ export const children = defineFeature({
   queries: {
     /** Returns the outcomes of a job's children. They cover all queues, so a key with a queue scope gets none. */
     children(s, tenant, parentId: string): FamilyRecord | undefined {
-      const family = tenant.inScope === undefined ? findVisible(s, families, parentId, tenant) : undefined;
+      const family = findVisible(s, families, parentId, tenant);
       return family && copyOutcomes(family);
     },
     /** Returns the counts of all parents in all namespaces, for tests. */

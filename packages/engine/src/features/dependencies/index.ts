@@ -10,10 +10,10 @@ import { park, timesParked, unpark } from "../../core/lists.js";
 import { linkNotFound } from "../../core/placement.js";
 import { tooMany } from "../../core/quotas.js";
 import { type ExplainSubject, listedMax, type Reason, ReasonCode } from "../../core/reasons.js";
-import { canAccess, findJob, findQueueOf, isVisible, liveJobRow, notLive, tenantOfJob } from "../../core/resolve.js";
+import { findJob, findQueueNamed, liveJobRow, notLive, tenantOfJob, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { Key } from "../../core/table.js";
-import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
 import { addEdge, checkGraph, edges, edgesTo, findEdge, removeEdge, targets, unmetDependencies } from "./graph.js";
@@ -55,13 +55,10 @@ export const dependencies = defineFeature({
     },
     /** Returns the IDs of the tenant's live jobs that wait for this one, oldest first. `queue` is as the tenant calls it. */
     waitingFor(s, tenant, { id, queue }: { id: string; queue: string }, max: number): string[] {
-      const name = encodeUtf8(queue);
       const rows: number[] = [];
-      for (const edge of edgesTo(s, targets.find(s, findQueueOf(s, tenant, name, 0, name.length)?.namespace ?? 0, id)))
-        if (rows.length < max) rows.push(liveJobRow(s, edge.seq));
-      return rows
-        .filter((row) => row !== -1 && isVisible(s, row) && canAccess(tenant, s.queueOfJob(row)))
-        .map((row) => s.jobId(row));
+      for (const edge of edgesTo(s, targets.find(s, findQueueNamed(s, tenant, queue)?.namespace ?? 0, id)))
+        if (rows.length < max) rows.push(visibleJobRow(s, tenant, edge.seq));
+      return rows.filter((row) => row !== -1).map((row) => s.jobId(row));
     },
   },
   hooks: {

@@ -5,6 +5,7 @@ import { quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand, onTimer, perEngine } from "../../core/feature.js";
 import { memoryRefusal } from "../../core/memory.js";
 import { quotaExceeded } from "../../core/quotas.js";
+import { visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
@@ -25,7 +26,12 @@ export interface DocumentRecord {
 }
 
 /** The key is the document's name. */
-const table = defineTable({ kind: 58, owner: "namespace", numbers: ["revision", "createdMs", "updatedMs"] });
+const table = defineTable({
+  kind: 58,
+  owner: "namespace",
+  numbers: ["revision", "createdMs", "updatedMs"],
+  allows: () => true,
+});
 type Document = RowIn<typeof table>;
 /** `version` rises when a document is added, removed or gets another text. `bytes` is the memory of each namespace. */
 const usage = perEngine(() => ({ version: 0, bytes: new Map<number, number>() }));
@@ -41,8 +47,7 @@ export const documents = defineFeature({
     },
     /** Returns the tenant's first `max` documents whose names start with `prefix` and come after `after`, by name. */
     documents: (s, tenant, prefix: string, after: string, max: number): DocumentRecord[] =>
-      [...table.rows(s)]
-        .filter(({ namespace }) => tenant.allNamespaces || namespace === tenant.namespace)
+      visibleRows(s, table, tenant)
         .map((row) => ({ row, name: row.key }))
         .filter(({ name }) => name.startsWith(prefix) && name > after)
         .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))

@@ -6,11 +6,11 @@ import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { errorCause, errorWords, formatJobId, refuse } from "@corvo/protocol";
 import { command, defineFeature, perEngine } from "../../core/feature.js";
 import { findOldest, hasRoomFor } from "../../core/quotas.js";
-import { canAccess, findAnywhere } from "../../core/resolve.js";
+import { findVisible, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { defineTable, type RowIn } from "../../core/table.js";
+import { type AnyRow, defineTable, type RowIn } from "../../core/table.js";
 import { textOf } from "../../core/tables/bytes.js";
-import type { Tenant } from "../../core/tenant.js";
+import { ownNameFor } from "../../core/tenant.js";
 import { ErrorTrends } from "./trends.js";
 
 declare module "../../core/state.js" {
@@ -51,6 +51,7 @@ const groups = defineTable({
   value: ErrorGroupTextSchema,
   numbers: ["failures", "dead", "firstMs", "lastMs", "lastSeq", "lastCreatedMs", "stateSetMs"],
   integers: ["state"],
+  allows: (s, tenant, group): boolean => tenant.inScope?.(ownNameFor(s, tenant, queueOf(group))) ?? true,
 });
 type Group = RowIn<typeof groups>;
 const trends = perEngine(() => new ErrorTrends());
@@ -60,10 +61,8 @@ export const errorGroups = defineFeature({
   tables: [groups],
   commands: [
     command(StatsService.method.setErrorGroup, (s, { id, state, note }) => {
-      const group = findGroup(s, s.tenant, id);
-      const queue = group && s.queues.byName.get(queueOf(group));
-      if (group === undefined || !(s.tenant.allNamespaces || (queue !== undefined && canAccess(s.tenant, queue))))
-        return refuse("NOT_FOUND", `error group "${id}" not found`, { field: "id" });
+      const group = findVisible(s, groups, id);
+      if (group === undefined) return refuse("NOT_FOUND", `error group "${id}" not found`, { field: "id" });
       if (states.includes(state)) Object.assign(group, { state: states.indexOf(state), stateSetMs: s.logTimeMs });
       if (note !== undefined) group.save({ ...group.load(), note });
       return { status: "ok" };
@@ -73,17 +72,17 @@ export const errorGroups = defineFeature({
     /** Returns the groups of the queues that `isWanted` accepts by their full names, the most recent first. */
     errorGroups(
       s,
-      _tenant,
+      tenant,
       max: number = Infinity,
       isWanted: (queue: string) => boolean = () => true,
     ): ErrorGroupRecord[] {
       const found: ErrorGroupRecord[] = [];
-      for (const group of [...groups.rows(s)].sort((a, b) => b.lastMs - a.lastMs || b.serial - a.serial))
+      for (const group of visibleRows(s, groups, tenant).sort((a, b) => b.lastMs - a.lastMs || b.serial - a.serial))
         if (found.length < max && isWanted(queueOf(group))) found.push(readGroup(s, group));
       return found;
     },
     errorGroup(s, tenant, id: string): ErrorGroupRecord | undefined {
-      const group = findGroup(s, tenant, id);
+      const group = findVisible(s, groups, id, tenant);
       return group && readGroup(s, group);
     },
   },
@@ -110,11 +109,7 @@ export const errorGroups = defineFeature({
   },
 });
 
-function findGroup(s: State, tenant: Tenant, id: string): Group | undefined {
-  return tenant.allNamespaces ? findAnywhere(s, groups, id) : groups.find(s, tenant.namespace, id);
-}
-
-function queueOf(group: Group): string {
+function queueOf(group: AnyRow): string {
   const { buf, queueStart, queueEnd } = group.read(reader);
   return textOf(buf, queueStart, queueEnd);
 }

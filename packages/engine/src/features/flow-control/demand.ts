@@ -3,9 +3,8 @@
 import type { GetDemandRequest } from "@corvo/gen/corvo/v1/scheduling_pb.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { listTooLong } from "../../core/command.js";
-import { findQueueOf } from "../../core/resolve.js";
+import { findQueueNamed } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { encodeUtf8 } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { ownNameFor, type Tenant } from "../../core/tenant.js";
 import { none } from "./columns.js";
@@ -113,12 +112,9 @@ export function demandOf(
 
 /** Returns the existing queues that a request names. A name with commas is a list, unless a queue has that name. */
 export function queuesOfRequest(s: State, tenant: Tenant, request: GetDemandRequest): Set<Queue> | Refusal {
-  const find = (name: string): Queue | undefined => {
-    const bytes = encodeUtf8(name);
-    return findQueueOf(s, tenant, bytes, 0, bytes.length);
-  };
+  const find = (name: string): Queue | undefined => findQueueNamed(s, tenant, name);
   const isHidden = (name: string): boolean => tenant.inScope?.(ownNameFor(s, tenant, name)) === false;
-  const names = request.queues.flatMap((name) => (!isHidden(name) && find(name) ? [name] : name.split(",")));
+  const names = request.queues.flatMap((name) => (find(name) ? [name] : name.split(",")));
   if (names.length > queuesMax) return listTooLong("queues", names.length, queuesMax);
   const hidden = names.find(isHidden);
   if (hidden !== undefined)

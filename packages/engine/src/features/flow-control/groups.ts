@@ -6,7 +6,7 @@ import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { isWorkSpent } from "../../core/command.js";
 import { command, perCommand, query } from "../../core/feature.js";
-import { canAccess, findQueueOf, getOrCreateQueue, nameRefusal, tenantOfQueue } from "../../core/resolve.js";
+import { findQueueNamed, getOrCreateQueue, nameRefusal, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { RowIn } from "../../core/table.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
@@ -76,7 +76,7 @@ export const schedulingCommands = [
       });
     const flow = flowOf(s);
     const { groups } = flow;
-    const known = findVisibleQueue(s, s.tenant, name);
+    const known = findQueueNamed(s, s.tenant, name);
     const groupName = encodeUtf8(group);
     const row = known === undefined ? none : groups.find(known.serial, groupName);
     if (weight !== 1 && (row === none || groups.weight.get(row) === 1)) {
@@ -100,7 +100,7 @@ export const schedulingCommands = [
 export const schedulingQueries = [
   query(method.listGroups, (s, tenant, { name, group, limit }) => {
     const { groups } = flowOf(s);
-    const queue = findVisibleQueue(s, tenant, name);
+    const queue = findQueueNamed(s, tenant, name);
     const describe = (row: number) => ({
       group: groups.name(row),
       weight: groups.weight.get(row),
@@ -128,18 +128,12 @@ export const schedulingQueries = [
 
 /** Returns the demand of one queue. It is cheap for a queue that has no pending jobs with limits or a group. */
 export function queueDemand(s: State, tenant: Tenant, name: string, clockMs: number, max = demandMaxDefault): Demand {
-  const queue = findVisibleQueue(s, tenant, name);
+  const queue = findQueueNamed(s, tenant, name);
   return demandOf(flowOf(s), queue === undefined ? [] : [queue], rootsOf, Math.max(clockMs, s.logTimeMs), max);
 }
 
 function rootsOf(queue: Queue): Int32Array | undefined {
   return schedulerOf(queue)?.roots;
-}
-
-function findVisibleQueue(s: State, tenant: Tenant, name: string): Queue | undefined {
-  const bytes = encodeUtf8(name);
-  const queue = findQueueOf(s, tenant, bytes, 0, bytes.length);
-  return queue !== undefined && canAccess(tenant, queue) ? queue : undefined;
 }
 
 const flowReader = new FlowReader();

@@ -5,15 +5,15 @@ import { FlowReader, LimitReportReader, LimitUseReader } from "@corvo/gen/corvo/
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
-import { badMessage, defer } from "../../core/command.js";
+import { badMessage } from "../../core/command.js";
 import type { Reports } from "../../core/hooks.js";
-import { findQueueOf, isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
+import { findQueue, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { type Queue, schedulerFlag } from "../../core/tables/queues.js";
 import { ownNameFor } from "../../core/tenant.js";
-import { holdJob } from "../../lifecycle/holds.js";
+import { holdLater } from "../../lifecycle/holds.js";
 import { none } from "./columns.js";
 import { joinGroup, leaveGroup } from "./groups.js";
 import { extendPause, findOrAddKey, refreshKey } from "./keys.js";
@@ -71,7 +71,7 @@ export function admitApproval(s: State, row: number): Refusal | undefined {
 
 /** Checks a job's limits against a queue that the current tenant has named, and that may not exist yet. */
 function refusalIn(s: State, f: FlowReader, buf: Uint8Array, start: number, end: number): Refusal | undefined {
-  const queue = findQueueOf(s, s.tenant, buf, start, end);
+  const queue = findQueue(s, buf, start, end);
   if (queue !== undefined) return refusalOf(findLimits(flowOf(s), f, queue.namespace, queue.ownName));
   const tenant = tenantOfQueue(s, buf, start, end);
   return refusalOf(findLimits(flowOf(s), f, tenant.namespace, ownNameFor(s, tenant, textOf(buf, start, end))));
@@ -122,7 +122,7 @@ export function addTicket(s: State, row: number, r: EnqueueRequestReader, queue:
   flow.setTicketOf(row, ticket);
   s.jobs.setFlag(row, schedulerFlag);
   const missing = addUses(flow, ticket, f, queue);
-  if (missing !== undefined) holdLater(s, s.jobs.seq(row), queue, missing.message);
+  if (missing !== undefined) holdLater(s, row, { kind: HoldKind.UNKNOWN_LIMIT, reason: missing.message });
 }
 
 /** Connects a ticket to all of its keys, or returns an error and connects it to none. */
@@ -140,20 +140,11 @@ function addUses(flow: FlowState, ticket: number, f: FlowReader, queue: Queue): 
     uses.cost.set(use, given.hasCost ? given.cost : 1);
     uses.next.set(use, tickets.firstUse.get(ticket));
     tickets.firstUse.set(ticket, use);
-    limit.jobs++;
+    limit.countJob(queue, 1);
     // A key that was waiting to be removed no longer needs its timer.
     if (keys.jobs.add(key, 1) === 1 && keys.timerMs.get(key) !== 0) refreshKey(flow, key);
   }
   return undefined;
-}
-
-/** Holds a new job at the end of the command, which is before any fetch can see the job. */
-function holdLater(s: State, seq: number, { namespace }: Queue, reason: string): void {
-  const run = (): void => {
-    const row = liveJobRow(s, seq);
-    if (row !== -1 && isVisible(s, row)) holdJob(s, row, { kind: HoldKind.UNKNOWN_LIMIT, reason });
-  };
-  defer(s, { namespace, run });
 }
 
 /** Connects a job that was held for an unknown limit to its keys, if its limits exist by now. */
@@ -174,7 +165,7 @@ export function removeTicket(s: State, row: number): void {
     const key = uses.key.get(use);
     const next = uses.next.get(use);
     uses.rows.remove(use);
-    flow.limitOf(key).jobs--;
+    flow.limitOf(key).countJob(s.queueOfJob(row), -1);
     if (keys.jobs.add(key, -1) === 0) refreshKey(flow, key);
     use = next;
   }

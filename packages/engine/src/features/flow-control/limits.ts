@@ -1,5 +1,5 @@
 // The methods of `LimitService`. A limit belongs to the caller's namespace. An API key with a queue scope can see and
-// change a limit only if the scope includes all of the limit's queues, because the limit's keys describe their jobs.
+// change a limit only if the scope includes all queues that use it, because the limit's keys describe their jobs.
 
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import {
@@ -109,7 +109,7 @@ export const limitQueries = [
 ];
 
 function isInScope({ inScope }: Tenant, limit: Limit): boolean {
-  return inScope === undefined || limit.settings.queues.every((queue) => inScope(queue));
+  return inScope === undefined || [...limit.queues, ...limit.jobsByQueue.keys()].every((queue) => inScope(queue));
 }
 
 function findLimit(s: State, tenant: Tenant, name: string): Limit | Refusal {
@@ -120,7 +120,7 @@ function findLimit(s: State, tenant: Tenant, name: string): Limit | Refusal {
 
 function scopeRefusal(tenant: Tenant, limit: Limit): Refusal | undefined {
   if (isInScope(tenant, limit)) return undefined;
-  const message = `The limit ${quoted(limit.name)} applies to a queue outside the key's queue scope. Use a key whose scope includes all of the limit's queues.`;
+  const message = `The limit ${quoted(limit.name)} applies to a queue outside the key's queue scope. Use a key whose scope includes all of the limit's queues, and those whose jobs still use it.`;
   return refuse("FORBIDDEN", message, { field: "name" });
 }
 

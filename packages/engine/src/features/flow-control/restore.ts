@@ -33,7 +33,6 @@ export function rebuild(s: State): void {
     // During a split, the keys of other shards outlive their limits for a moment.
     const limit = flow.limits.get(keys.owner.get(key));
     if (limit === undefined) continue;
-    limit.jobs += keys.jobs.get(key);
     limit.pending += keys.pending.get(key);
     limit.unitsUsed += keys.unitsUsed.get(key);
     limit.keysByState[keys.state.get(key)]++;
@@ -47,7 +46,7 @@ export function rebuild(s: State): void {
 }
 
 function rebuildSchedulers(flow: FlowState): void {
-  const { s, nodes, tickets } = flow;
+  const { s, keys, nodes, tickets, uses } = flow;
   for (const queue of s.queues.withGates) {
     const scheduler = schedulerOf(queue);
     scheduler?.cleared();
@@ -60,6 +59,10 @@ function rebuildSchedulers(flow: FlowState): void {
       `ticket ${ticket} has no job`,
     );
     flow.setTicketOf(row, ticket);
+    for (let use = tickets.firstUse.get(ticket), count = 0; use !== none; use = uses.next.get(use)) {
+      ensure(count++ < usesMax, `ticket ${ticket} has too many limits`);
+      flow.limits.get(keys.owner.get(uses.key.get(use)))?.countJob(s.queueOfJob(row), 1);
+    }
     if (!isVisible(s, row)) continue;
     const scheduler = schedulerOf(s.queueOfJob(row));
     ensure(scheduler !== undefined, `the queue of ticket ${ticket} has no scheduler`);

@@ -5,6 +5,7 @@ import { perEngine } from "../../core/feature.js";
 import type { State } from "../../core/state.js";
 import type { RowIn } from "../../core/table.js";
 import { TextCache } from "../../core/tables/bytes.js";
+import type { Queue } from "../../core/tables/queues.js";
 import { TimerHeap } from "../../core/tables/timer-heap.js";
 import { LinkedLists, none } from "./columns.js";
 import {
@@ -53,6 +54,8 @@ export class Limit {
   jobs = 0;
   pending = 0;
   unitsUsed = 0;
+  /** The number of unfinished jobs by the name of their queue. Jobs keep using the limit when their queue is removed from `queues`. */
+  readonly jobsByQueue = new Map<string, number>();
   /** The number of keys in each `LimitKeyState`. */
   readonly keysByState = new Int32Array(5);
 
@@ -61,6 +64,13 @@ export class Limit {
     this.namespace = row.namespace;
     this.name = row.key;
     this.reload();
+  }
+
+  countJob({ ownName }: Queue, added: 1 | -1): void {
+    this.jobs += added;
+    const count = (this.jobsByQueue.get(ownName) ?? 0) + added;
+    if (count === 0) this.jobsByQueue.delete(ownName);
+    else this.jobsByQueue.set(ownName, count);
   }
 
   /** Call this after the row has changed. */

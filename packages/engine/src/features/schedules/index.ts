@@ -9,12 +9,12 @@ import { formatJobId, isRefusal, type Refusal, refuse, Verb } from "@corvo/proto
 import { command, defineFeature, internalCommand, jobFlag, onTimer } from "../../core/feature.js";
 import { pageBytesMax, recordBytes } from "../../core/paging.js";
 import { foreignNameRefusal } from "../../core/placement.js";
-import { findNamed, findVisible } from "../../core/resolve.js";
+import { canAccessRow, findNamed, findVisible } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { EnqueueOutcome } from "../../lifecycle/enqueue.js";
-import { canAccessSchedule, declaredRefusal, putSchedule, removeSchedule } from "./put.js";
+import { declaredRefusal, putSchedule, removeSchedule } from "./put.js";
 import {
   applySlots,
   awaitingJob,
@@ -115,7 +115,7 @@ export const schedules = defineFeature({
   queries: {
     schedule(s, tenant, name: string): ScheduleRecord | undefined {
       const schedule = findVisible(s, scheduleTable, name, tenant);
-      return schedule && canAccessSchedule(s, tenant, schedule) ? readSchedule(s, tenant, schedule) : undefined;
+      return schedule && readSchedule(s, tenant, schedule);
     },
     schedules: listSchedules,
     isScheduleSetAt,
@@ -178,7 +178,7 @@ function wakeBufferedSlot(s: State, row: number): void {
 
 function namedSchedule(s: State, name: string): ScheduleRow | Refusal {
   const schedule = findNamed(s, scheduleTable, name);
-  if (schedule !== undefined && canAccessSchedule(s, s.tenant, schedule)) return schedule;
+  if (schedule !== undefined) return schedule;
   if (name === "") return refuse("REQUIRED", "name is required", { field: "name" });
   return foreignNameRefusal(s, "schedule", name, "name") ?? refuse("NOT_FOUND", `schedule "${name}" not found`);
 }
@@ -203,7 +203,7 @@ function listSchedules(s: State, tenant: Tenant, afterSerial: number, max: numbe
   let bytes = 0;
   for (const schedule of scheduleTable.rows(s, scheduleTable.bySerial(s, afterSerial))) {
     if (schedule.serial <= afterSerial || !(tenant.allNamespaces || schedule.namespace === tenant.namespace)) continue;
-    const isShown = canAccessSchedule(s, tenant, schedule);
+    const isShown = canAccessRow(s, scheduleTable, schedule, tenant);
     if (bytes >= pageBytesMax || (isShown && found.length === max)) return { found, next };
     if (isShown) found.push(readSchedule(s, tenant, schedule));
     const { buf, jobStart, jobEnd } = schedule.read(content);

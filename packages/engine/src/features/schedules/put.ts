@@ -7,13 +7,12 @@ import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol
 import { memoryRefusal } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
 import { shareExceeded } from "../../core/quotas.js";
-import { addNamed, findNamed, nameRefusal, tenantOfQueue } from "../../core/resolve.js";
+import { addNamed, canAccessRow, findNamedUnchecked, nameRefusal, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { AnyTable } from "../../core/table.js";
-import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
-import { type Tenant, writtenNameFor } from "../../core/tenant.js";
+import { encode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { jobRefusal } from "../../lifecycle/enqueue.js";
-import { chainRefusal, stepQueueField, stepQueues } from "../chains/admission.js";
+import { chainRefusal } from "../chains/admission.js";
 import {
   dropSlots,
   parseContent,
@@ -24,6 +23,7 @@ import {
   scheduleTable,
   startTiming,
 } from "./schedule.js";
+import { scopeRefusal } from "./scope.js";
 
 declare module "../../core/state.js" {
   interface EngineOptions {
@@ -60,8 +60,8 @@ export function scheduleToReplace(s: State, request: PutScheduleRequest): Schedu
     nameRefusal(s, request.name, "name") ??
     contentRefusal(s, request);
   if (refusal !== undefined) return refusal;
-  const known = findNamed(s, scheduleTable, request.name);
-  if (known === undefined || canAccessSchedule(s, s.tenant, known)) return known;
+  const known = findNamedUnchecked(s, scheduleTable, request.name);
+  if (known === undefined || canAccessRow(s, scheduleTable, known)) return known;
   return refuse(
     "FORBIDDEN",
     "A schedule with this name already exists, and its queue is outside the key's queue scope. Choose another name.",
@@ -152,40 +152,4 @@ export function declaredRefusal(schedule: ScheduleRow): Refusal | undefined {
   const { set } = parseContent(schedule.bytes);
   const message = `This schedule is declared in code, in the schedule set ${quoted(set)}. Change it in the code, or pause it.`;
   return set === "" ? undefined : refuse("WRONG_STATE", message, { field: "name" });
-}
-
-/** A key with a queue scope must have the schedule's name, and every queue that its jobs reach, in that scope. */
-export function canAccessSchedule(s: State, tenant: Tenant, schedule: ScheduleRow): boolean {
-  if (tenant.allNamespaces) return true;
-  if (schedule.namespace !== tenant.namespace) return false;
-  if (tenant.inScope === undefined) return true;
-  return (
-    tenant.inScope(schedule.key) && scopeRefusal(s, tenant, job.read(parseContent(schedule.bytes).job)) === undefined
-  );
-}
-
-/** Scheduled runs have no queue scope, so the job of a scoped key must not name anything that others may own. */
-function scopeRefusal(s: State, tenant: Tenant, r: EnqueueRequestReader): Refusal | undefined {
-  if (tenant.inScope === undefined) return undefined;
-  const uses = {
-    batch_id: r.batchIdEnd > r.batchIdStart,
-    chain_id: r.hasChain && r.chainIdEnd > r.chainIdStart,
-    idempotency_key: r.idempotencyKeyEnd > r.idempotencyKeyStart,
-  };
-  for (const [field, isUsed] of Object.entries(uses))
-    if (isUsed)
-      return refuse(
-        "FORBIDDEN",
-        `An API key with a queue scope cannot schedule a job with the field "${field}". Remove the field, or use a key without a queue scope.`,
-        { field },
-      );
-  const steps = stepQueues(r.buf.subarray(r.chainStart, r.chainEnd)).map(({ number, queue }) => ({
-    field: stepQueueField(number),
-    queue,
-  }));
-  for (const { field, queue } of [{ field: "queue", queue: r.buf.subarray(r.queueStart, r.queueEnd) }, ...steps]) {
-    const own = writtenNameFor(s, tenant, tenant.namespace, textOf(queue));
-    if (!tenant.inScope(own)) return refuse("FORBIDDEN", `queue "${own}" is outside the key's queue scope`, { field });
-  }
-  return undefined;
 }

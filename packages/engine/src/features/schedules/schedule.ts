@@ -14,7 +14,7 @@ import {
 import { EnqueueRequestReader, encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
 import { perEngine } from "../../core/feature.js";
-import { findQueueOf, isVisible, liveJobRow } from "../../core/resolve.js";
+import { findQueue, isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, encodeUtf8, replaceField } from "../../core/tables/bytes.js";
@@ -24,6 +24,7 @@ import { tenantOf } from "../../core/tenant.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
+import { scopeRefusal } from "./scope.js";
 
 /**
  * The key is the schedule's name.
@@ -39,6 +40,10 @@ export const scheduleTable = defineTable({
   numbers: ["createdMs", "updatedMs", "nextMs", "settledMs", "lastSeq", "lastCreatedMs", "bufferedMs", "lastSlotMs"],
   integers: ["runs", "skipped", "missed", "revision"],
   flags: ["paused", "needsSlots", "isLate"],
+  // A key's queue scope must include the schedule's name, and every queue that its jobs reach.
+  allows: (s, tenant, { key, bytes }): boolean =>
+    tenant.inScope === undefined ||
+    (tenant.inScope(key) && !scopeRefusal(s, tenant, new EnqueueRequestReader().read(parseContent(bytes).job))),
 });
 export type ScheduleRow = RowIn<typeof scheduleTable>;
 
@@ -218,7 +223,7 @@ function runningJob(s: State, schedule: ScheduleRow): number | undefined {
 }
 
 function isInQueue(s: State, schedule: ScheduleRow, row: number, r: EnqueueRequestReader): boolean {
-  return findQueueOf(s, tenantOf(schedule.namespace), r.buf, r.queueStart, r.queueEnd) === s.queueOfJob(row);
+  return findQueue(s, r.buf, r.queueStart, r.queueEnd, tenantOf(schedule.namespace)) === s.queueOfJob(row);
 }
 
 /** Adds the job of a slot, on behalf of whoever created the schedule or runs it by hand. */

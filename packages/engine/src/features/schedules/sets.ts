@@ -12,19 +12,12 @@ import { type DeclareSchedulesRequest, DeclareSchedulesRequestSchema } from "@co
 import { isRefusal, limits, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { memoryRefusal } from "../../core/memory.js";
 import { foreignNameRefusal } from "../../core/placement.js";
-import { addNamed, findNamed, nameRefusal, qualifierEnd } from "../../core/resolve.js";
+import { addNamed, canAccessRow, findNamed, nameRefusal, qualifierEnd } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { type AnyRow, defineTable } from "../../core/table.js";
 import { encode, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import type { Tenant } from "../../core/tenant.js";
-import {
-  addSchedule,
-  canAccessSchedule,
-  removeSchedule,
-  replaceSchedule,
-  scheduleQuotaRefusal,
-  scheduleToReplace,
-} from "./put.js";
+import { addSchedule, removeSchedule, replaceSchedule, scheduleQuotaRefusal, scheduleToReplace } from "./put.js";
 import { parseContent, type ScheduleRow, scheduleTable } from "./schedule.js";
 
 /** The value of a set's row, as JSON. Its key is the name of the set. */
@@ -64,7 +57,11 @@ function afterDeclaration(set: ScheduleSet, version: string, force: boolean, now
   return nowMs - sinceMs >= rollbackAfterMs ? inEffect : { ...set, rollback: { version, sinceMs, seenMs: nowMs } };
 }
 
-export const setTable = defineTable({ kind: 24, owner: "namespace" });
+export const setTable = defineTable({
+  kind: 24,
+  owner: "namespace",
+  allows: (_s, { inScope }, set) => inScope?.(set.key) ?? true,
+});
 
 /** Records a declaration, and replaces the schedules of the set if its version takes effect. */
 export function declareSchedules(s: State, request: DeclareSchedulesRequest) {
@@ -122,13 +119,8 @@ function checkSchedules(
         `The schedule ${quoted(name)} is declared twice. Give each schedule its own name.`,
         { field },
       );
-    const owner = known === undefined || members.has(known.serial) ? "" : parseContent(known.bytes).set;
-    if (owner !== "")
-      return refuse(
-        "WRONG_STATE",
-        `The schedule ${quoted(name)} already belongs to the set ${quoted(owner)}. Rename the schedule, or remove it from that set.`,
-        { field },
-      );
+    const taken = known === undefined || members.has(known.serial) ? undefined : whyTaken(known, request.takeOver);
+    if (taken !== undefined) return refuse("WRONG_STATE", `The schedule ${quoted(name)} ${taken}`, { field });
     existing.set(name, known);
   }
   const rows = [...existing.values()];
@@ -144,9 +136,17 @@ function checkSchedules(
   );
 }
 
+/** Returns why an existing schedule cannot join a set, as the end of a sentence about the schedule. */
+function whyTaken(schedule: ScheduleRow, takeOver: boolean): string | undefined {
+  const { set } = parseContent(schedule.bytes);
+  if (set !== "") return `already belongs to the set ${quoted(set)}. Rename the schedule, or remove it from that set.`;
+  if (takeOver) return undefined;
+  return 'already exists outside this set. Use another name, delete that schedule, or move it into the set with "take_over" (`corvo schedule declare --take-over`).';
+}
+
 /** Deletes a set with its schedules. Their jobs stay. */
 export function deleteScheduleSet(s: State, { name }: { name: string }) {
-  const set = findSet(s, s.tenant, name);
+  const set = findNamed(s, setTable, name);
   if (set === undefined)
     return (
       foreignNameRefusal(s, "schedule", name, "name") ?? refuse("NOT_FOUND", `schedule set ${quoted(name)} not found`)
@@ -161,20 +161,15 @@ export function deleteScheduleSet(s: State, { name }: { name: string }) {
 
 /** Reports whether declaring this version would change nothing, so that it needs no log entry. */
 export function isScheduleSetAt(s: State, tenant: Tenant, name: string, version: string): boolean {
-  const set = findSet(s, tenant, name);
+  const set = findNamed(s, setTable, name, tenant);
   if (set === undefined || setScopeRefusal(s, set, tenant) !== undefined) return false;
   const { current, rollback } = readSet(set);
   return current === version && rollback === undefined;
 }
 
-function findSet(s: State, tenant: Tenant, name: string): AnyRow | undefined {
-  const set = findNamed(s, setTable, name, tenant);
-  return set === undefined || tenant.inScope?.(set.key) === false ? undefined : set;
-}
-
 /** A key with a queue scope must not replace or delete schedules that it cannot access one by one. */
 function setScopeRefusal(s: State, set: AnyRow, tenant = s.tenant): Refusal | undefined {
-  if (schedulesIn(s, set).every((schedule) => canAccessSchedule(s, tenant, schedule))) return undefined;
+  if (schedulesIn(s, set).every((schedule) => canAccessRow(s, scheduleTable, schedule, tenant))) return undefined;
   return refuse(
     "FORBIDDEN",
     "The schedule set contains schedules that are outside the key's queue scope. Use a key that may access all of them.",

@@ -25,6 +25,7 @@ import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
+import { wasMoved } from "../../lifecycle/job-commands.js";
 import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
@@ -167,7 +168,7 @@ function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): S
   return failed("TOO_LARGE", `With the child's result, the job's steps would exceed ${limits.stepsBytesMax} bytes.`);
 }
 
-/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
+/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached or moved. */
 export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
   const { s, journal } = run;
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
@@ -196,5 +197,5 @@ function cancelNowOrLater(s: State, seq: number): void {
 
 export function cancelOrphan(s: State, seq: number): void {
   const row = liveJobRow(s, seq);
-  if (row !== -1 && isVisible(s, row)) cancelJob(s, row, "its parent no longer waits for it");
+  if (row !== -1 && isVisible(s, row) && !wasMoved(s, row)) cancelJob(s, row, "its parent no longer waits for it");
 }

@@ -3,6 +3,7 @@
 // suspended and holds no worker. Start reading at `tables.ts` and `write.ts`.
 
 import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { refuse, Verb } from "@corvo/protocol";
@@ -42,7 +43,7 @@ import { writeSteps } from "./write.js";
 export const steps = defineFeature({
   tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable],
   jobFlags: [usesSteps],
-  holds: [questionRules],
+  holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
   commands: [rawCommand(Verb.WRITE_STEPS, writeSteps), command(StepService.method.signalJob, signalJob)],
   queries: { liveSteps, archivedSteps },
   timers: [

@@ -2,8 +2,9 @@
 // the worker started the step. A failure that something follows was handled by the job, so by default it is kept.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
-import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -12,6 +13,7 @@ import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
+import { holdLater } from "../../lifecycle/holds.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps } from "./calls.js";
@@ -49,8 +51,13 @@ export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefi
   return noSuchStep(formatJobId(job.createdMs, job.seq), fromStep);
 }
 
-export function revisionRefusal(s: State, row: number, { fromStep }: Revision): Refusal | undefined {
-  return fromStep === "" || findStep(findRun(s, row), fromStep) ? undefined : noSuchStep(s.jobId(row), fromStep);
+export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
+  const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
+  const run = findRun(s, row);
+  if (fromStep !== "") return findStep(run, fromStep) ? undefined : noSuchStep(s.jobId(row), fromStep);
+  if (!hasNewInput || fromStart || keepSteps || !run?.journal.steps) return undefined;
+  const message = `Job "${s.jobId(row)}" has recorded steps, which may depend on its old payload or checkpoint. Choose which steps run again with "from_step" or "from_start", or set "keep_steps".`;
+  return refuse("REQUIRED", message, { field: "from_step" });
 }
 
 function noSuchStep(id: string, fromStep: string): Refusal {
@@ -86,26 +93,36 @@ function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boole
   return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
 }
 
-/** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
+/**
+ * Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. An
+ * approval covers the work only once, so the job is held if it keeps an approval and repeats completed work.
+ */
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   const steps = archivedOwnedRecords(stepTable, job);
   const isRepeated = selectRepeated(s, job, steps);
   const run = findOrAddRun(s, row);
   const removed = new Set<string>();
+  let approval: string | undefined;
+  let repeatsWork = false;
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
+      if (r.approved) approval = nameOf(r);
       run.journal.version = r.finishedVersion;
       insertStep(run, nameOf(r), bytes);
       continue;
     }
     removed.add(nameOf(r));
+    repeatsWork ||= r.state === StepState.COMPLETED && r.kind !== StepKind.WAIT;
     const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
     if (r.trigger === WaitTrigger.SIGNAL) returnSignal(run, r);
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
+  if (approval === undefined || !repeatsWork) return;
+  const reason = `the job would repeat completed steps without asking again in step ${quoted(approval)}`;
+  holdLater(s, row, { kind: HoldKind.REPETITION, reason });
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */

@@ -6,7 +6,7 @@ import { formatJobId, isRefusal, limits, quoted, type Refusal, refuse } from "@c
 import { newValueRefusal } from "../../core/document.js";
 import { dataRefusal } from "../../core/memory.js";
 import { tooMany } from "../../core/quotas.js";
-import { canAccess, findQueue, isVisible, liveJobRow, queueRefusal } from "../../core/resolve.js";
+import { findQueue, isVisible, liveJobRow, queueRefusal, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
@@ -124,7 +124,7 @@ function findByUniqueKey(s: State, { queue: queueName, uniqueKey }: SignalJobReq
     const row = liveJobRow(s, holder.seq);
     if (row === -1) return hasFinished(formatJobId(holder.createdMs, holder.seq), "unique_key");
     // A job keeps its key when it is moved, even to a queue that the caller cannot access.
-    if (isVisible(s, row) && canAccess(s.tenant, s.queueOfJob(row))) return row;
+    if (visibleJobRow(s, s.tenant, holder.seq) === row) return row;
   }
   const message = `No unfinished job in queue ${quoted(queueName)} has the unique key ${quoted(uniqueKey)}. Enqueue the job before you send it a signal.`;
   return refuse("NOT_FOUND", message, { field: "unique_key" });

@@ -13,7 +13,7 @@ import { formatJobId, quoted, refuse } from "@corvo/protocol";
 import { defineFeature, jobFlag } from "../../core/feature.js";
 import type { JobRef } from "../../core/hooks.js";
 import { forgetMax } from "../../core/limits.js";
-import { findQueueByFullName, findQueueOf, isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
+import { findQueue, findQueueByFullName, isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { definePagedTable } from "../../core/table.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
@@ -73,7 +73,7 @@ export const uniqueKeys = defineFeature({
       return refuse("ALREADY_EXISTS", message);
     },
     revived(s, row, r) {
-      const queue = findQueueOf(s, s.tenant, r.buf, r.queueStart, r.queueEnd);
+      const queue = findQueue(s, r.buf, r.queueStart, r.queueEnd);
       if (queue !== undefined) takeUniqueKey(s, row, queue, r);
     },
     finishedJobDeleted(s, job) {
@@ -178,5 +178,5 @@ const separator = Uint8Array.of(0xff);
 function originalQueue(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): Queue | undefined {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return undefined;
   const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd);
-  return last && findQueueOf(s, tenantOf(last.namespace), r.buf, r.queueStart, r.queueEnd);
+  return last && findQueue(s, r.buf, r.queueStart, r.queueEnd, tenantOf(last.namespace));
 }

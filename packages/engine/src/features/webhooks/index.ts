@@ -29,7 +29,13 @@ import {
 } from "@corvo/protocol";
 import { command, defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import { findOldest, quotaExceeded } from "../../core/quotas.js";
-import { findAnywhere, fullNameRefusal, fullQueueName } from "../../core/resolve.js";
+import {
+  canAccessRow,
+  findAnywhereUnchecked,
+  fullNameRefusal,
+  fullQueueName,
+  visibleRows,
+} from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
 import { decode, encode, replaceField, textOf } from "../../core/tables/bytes.js";
@@ -37,16 +43,7 @@ import { wholeServer } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { type FinishedState, jobStateNames } from "../../core/tables/job-table.js";
-import {
-  canAccessOwner,
-  isOther,
-  noQueueOf,
-  ownerName,
-  ownerNumber,
-  ownNameFor,
-  type Tenant,
-  tenantName,
-} from "../../core/tenant.js";
+import { isOther, noQueueOf, ownerName, ownerNumber, ownNameFor, type Tenant, tenantName } from "../../core/tenant.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
 import {
   addDelivery,
@@ -109,9 +106,7 @@ export const webhooks = defineFeature({
   queries: {
     /** Returns the webhooks that the tenant may see, oldest first, including their secrets. */
     webhooks: (s, tenant): WebhookRecord[] =>
-      [...webhookTable.rows(s)]
-        .filter((row) => canAccessOwner(tenant, row.namespace))
-        .map((row) => readWebhook(s, tenant, row)),
+      visibleRows(s, webhookTable, tenant).map((row) => readWebhook(s, tenant, row)),
     /** Returns a webhook's pending deliveries, its dead letters, or both if `dead` is undefined, oldest first. */
     webhookDeliveries(s, _tenant, webhook: number, dead: boolean | undefined, max: number): WebhookDeliveryRecord[] {
       const found: WebhookDeliveryRecord[] = [];
@@ -212,10 +207,8 @@ function countDeliveries(s: State, webhook: WebhookRow): { pending: number; dead
 
 function namedWebhook(s: State, id: string): WebhookRow | Refusal {
   if (id === "") return refuse("REQUIRED", "id is required", { field: "id" });
-  const webhook = findAnywhere(s, webhookTable, id);
-  return webhook && canAccessOwner(s.tenant, webhook.namespace)
-    ? webhook
-    : refuse("NOT_FOUND", `webhook "${id}" not found`);
+  const webhook = findAnywhereUnchecked(s, webhookTable, id);
+  return webhook && canAccessRow(s, webhookTable, webhook) ? webhook : refuse("NOT_FOUND", `webhook "${id}" not found`);
 }
 
 /** Creates or changes a webhook. Its pending deliveries stay. */
@@ -225,7 +218,7 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   const caller = tenantName(s, s.tenant);
   const named = namedWebhook(s, id);
   // All namespaces share the IDs, but must not learn which ones the others use. So only `default` may choose a new ID.
-  if (id !== "" && isRefusal(named) && (isOther(caller) || findAnywhere(s, webhookTable, id) !== undefined))
+  if (id !== "" && isRefusal(named) && (isOther(caller) || findAnywhereUnchecked(s, webhookTable, id) !== undefined))
     return named;
   const known = isRefusal(named) ? undefined : named;
   const owner = known?.namespace ?? ownerNumber(s.tenant);
