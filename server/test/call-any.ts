@@ -1,4 +1,12 @@
-import { create, type DescField, type DescMessage, type DescMethod, getOption, toJson } from "@bufbuild/protobuf";
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type DescMethod,
+  getOption,
+  type Message,
+  toJson,
+} from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import {
   createConnectTransport,
@@ -7,7 +15,6 @@ import {
   Http2SessionManager,
 } from "@connectrpc/connect-node";
 import { field as fieldRules } from "@corvo/gen/corvo/options/v1/options_pb.js";
-import { LiveService } from "@corvo/gen/corvo/v1/live_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Access, restBindings, restExtensions } from "@corvo/transport";
 import { scaled } from "../../tools/scale.js";
@@ -79,15 +86,17 @@ export async function callAny(
   transport: TransportName,
   { method }: Access,
   key: string | undefined,
-  fill: (field: DescField) => unknown,
+  request: Message | ((field: DescField) => unknown),
   patienceMs?: number,
   more: Record<string, string> = {},
 ): Promise<Outcome | undefined> {
   const { server } = target;
   const headers: Record<string, string> = key === undefined ? more : { ...more, "X-API-Key": key };
-  const message = filled(method.input, (field) =>
-    transport === "rest" && getOption(field, fieldRules).hidden ? null : fill(field),
-  );
+  const isOmitted = (field: DescField): boolean => transport === "rest" && getOption(field, fieldRules).hidden;
+  const message =
+    typeof request === "function"
+      ? filled(method.input, (field) => (isOmitted(field) ? null : request(field)))
+      : request;
   const abort = new AbortController();
   const timer = patienceMs === undefined ? undefined : setTimeout(() => abort.abort(), patienceMs);
   const mayWaitForJobs = server !== undefined && /^(Fetch|FetchBatch|StreamLifecycle)$/.test(method.name);
@@ -105,11 +114,11 @@ export async function callAny(
       yield message as never;
     })();
     const opened = to.stream(method as never, abort.signal, undefined, headers, input);
-    // These two streams never end. Watch always sends a first state, but Subscribe may send nothing, not even headers.
+    // These streams may never end. The two that watch always send a first state, but Subscribe may send nothing, not even headers.
     const leave = (): Promise<void> => whenAllIsSent(server!, to).finally(() => abort.abort());
     if (server !== undefined && method === WorkerService.method.subscribe) leaving = leave();
     const answer = await opened;
-    if (server !== undefined && method === LiveService.method.watch) leaving = leave();
+    if (server !== undefined && method.name.startsWith("Watch")) leaving = leave();
     for await (const one of answer.message) said += JSON.stringify(toJson(method.output, one as never));
     return { code: "ok", said };
   } catch (thrown) {
