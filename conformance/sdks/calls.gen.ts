@@ -50,7 +50,7 @@ export const generatedCalls = {
   "stopWorker": { method: cluster.ClusterService.method.stopWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "resumeWorker": { method: cluster.ClusterService.method.resumeWorker, ...{"args":["workerId"],"fields":{"workerId":"id"}} },
   "events": { method: event.EventService.method.listEvents, ...{"args":[],"fields":{"after":"after_seq","limit":"limit","queues":"queues","jobIds":"job_ids","types":"types"}} },
-  "createJobToken": { method: output.OutputService.method.createJobToken, ...{"args":["jobId"],"fields":{"jobId":"job_id","ttlMs":"ttl_ms","logs":"logs","signals":"signals"}} },
+  "createJobToken": { method: output.OutputService.method.createJobToken, ...{"args":["jobId"],"fields":{"jobId":"job_id","ttlMs":"ttl_ms","logs":"logs","questions":"questions","signals":"signals"}} },
   "setGroupWeight": { method: scheduling.SchedulingService.method.setGroupWeight, ...{"args":["name","group","weight"],"fields":{"name":"name","group":"group","weight":"weight"}} },
   "setGroupDepthLimit": { method: scheduling.SchedulingService.method.setGroupDepthLimit, ...{"args":["name","max"],"fields":{"name":"name","max":"max"}} },
   "setAgeing": { method: scheduling.SchedulingService.method.setAgeing, ...{"args":["name","ageingMs"],"fields":{"name":"name","ageingMs":"ageing_ms"}} },
@@ -127,4 +127,6 @@ export const generatedCalls = {
   "webhooks.deliveries": { method: webhook.WebhookService.method.listWebhookDeliveries, ...{"args":["webhookId"],"fields":{"webhookId":"id","state":"state","limit":"limit"},"result":"deliveries"} },
   "webhooks.redeliver": { method: webhook.WebhookService.method.redeliverWebhook, ...{"args":["webhookId"],"fields":{"webhookId":"id","eventIds":"event_ids"},"result":"redelivered"} },
   "webhooks.test": { method: webhook.WebhookService.method.testWebhook, ...{"args":["webhookId"],"fields":{"webhookId":"id"},"result":"eventId"} },
+  "webhooks.callbackSecret": { method: webhook.WebhookService.method.revealCallbackSecret, ...{"args":[],"fields":{},"result":"secret"} },
+  "webhooks.setCallbackSecret": { method: webhook.WebhookService.method.setCallbackSecret, ...{"args":["secret"],"fields":{"secret":"secret"}} },
 };

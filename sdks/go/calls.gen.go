@@ -505,8 +505,13 @@ type CreateJobTokenOptions struct {
 	// Ttl is how long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
 	Ttl time.Duration
 
-	// Logs lets the token read the job's log lines too. By default it reads all other kinds of entries.
+	// Logs lets the token read the job's log lines too. By default it reads only text, data, progress and the job's
+	// end.
 	Logs bool
+
+	// Questions lets the token read the job's questions too. They are written for reviewers, so they are left out
+	// by default.
+	Questions bool
 
 	// Signals is the names of the signals that the token may send to the job. By default it may send none. The list
 	// can have at most 16 items.
@@ -522,6 +527,7 @@ func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTo
 	request.JobId = jobID
 	request.TtlMs = durationIn[int64](check, "ttl", o.Ttl, time.Millisecond)
 	request.Logs = o.Logs
+	request.Questions = o.Questions
 	request.Signals = o.Signals
 	response, err := checkedCall(ctx, c, check, c.rpc.output.CreateJobToken, request)
 	return decodeJobToken(response), err
@@ -1877,6 +1883,28 @@ func (g *Webhooks) Test(ctx context.Context, webhookID string, options ...CallOp
 	return response.GetEventId(), err
 }
 
+// CallbackSecret returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when
+// it is first needed. Anyone who has the secret can forge a callback, so the audit log records this request.
+//
+// Result: The secret. Verify a callback with it as you would verify a webhook's delivery.
+func (g *Webhooks) CallbackSecret(ctx context.Context, options ...CallOption) (string, error) {
+	check, request := new(argumentCheck), new(corvov1.RevealCallbackSecretRequest)
+	response, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.RevealCallbackSecret, request, options...)
+	return response.GetSecret(), err
+}
+
+// SetCallbackSecret replaces the secret that signs the callbacks of your namespace's jobs. It also signs all
+// further attempts of earlier callbacks, so let your endpoint accept both secrets first.
+//
+// secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum length is 256
+// characters.
+func (g *Webhooks) SetCallbackSecret(ctx context.Context, secret string, options ...CallOption) error {
+	check, request := new(argumentCheck), new(corvov1.SetCallbackSecretRequest)
+	request.Secret = secret
+	_, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.SetCallbackSecret, request, options...)
+	return err
+}
+
 // IterationInfo is the record of one iteration of an agent job.
 type IterationInfo struct {
 	// ID is the position of this record in the job's list of iterations, starting at 1.
@@ -2067,6 +2095,10 @@ type Identity struct {
 	// ServerAdmin is true if you are an admin of the `default` namespace with access to all queues. Only these
 	// admins can act in other namespaces and change server-wide webhooks, approval policies and budgets.
 	ServerAdmin bool
+
+	// CallerID is an ID for your API key or user. Unlike a name, it never changes, and no other caller can have it.
+	// It is not a secret. You can record it as a job's `creator`.
+	CallerID string
 }
 
 func decodeIdentity(message *corvov1.WhoAmIResponse) (value Identity) {
@@ -2084,6 +2116,7 @@ func decodeIdentity(message *corvov1.WhoAmIResponse) (value Identity) {
 	value.Capabilities = mapList(message.GetCapabilities(), func(item *corvov1.Capability) Capability { return decodeCapability(item) })
 	value.ProtectedMode = message.GetProtectedMode()
 	value.ServerAdmin = message.GetServerAdmin()
+	value.CallerID = message.GetCallerId()
 	return value
 }
 
@@ -5106,7 +5139,8 @@ type WebhookInfo struct {
 	// ID is the webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
 	ID string
 
-	// URL is the URL that receives the events.
+	// URL is the URL that receives the events. It is empty for the built-in webhook that sends the callbacks of
+	// jobs.
 	URL string
 
 	// Events is the event types that the webhook receives, such as `completed` or `Dead`. `*` means all types.
@@ -5445,6 +5479,10 @@ type JobInfo struct {
 	// CallbackURL is the URL that receives a POST request when the job is completed, dead or cancelled.
 	CallbackURL string
 
+	// Creator is the `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server has
+	// verified it.
+	Creator string
+
 	// Artifacts holds links to the files that the job produced. The list is empty until the job has finished.
 	Artifacts []Artifact
 
@@ -5515,6 +5553,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.ScheduleID = message.GetScheduleId()
 	value.ScheduleSlotAt = timeOf(message.GetScheduleSlotAt())
 	value.CallbackURL = message.GetCallbackUrl()
+	value.Creator = message.GetCreator()
 	value.Artifacts = mapList(message.GetArtifacts(), func(item *corvov1.JobArtifact) Artifact { return decodeArtifact(item) })
 	value.Flow = decodeIfSet(message.GetFlow(), decodeFlow)
 	value.TimeLimit = time.Duration(message.GetTimeLimitMs()) * time.Millisecond

@@ -1202,6 +1202,35 @@ export class Webhooks {
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(webhookPb.WebhookService).testWebhook({ ...request, requestId }, call));
     return response.eventId;
   }
+
+  /**
+   * Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first
+   * needed. Anyone who has the secret can forge a callback, so the audit log records this request.
+   *
+   * @returns The secret. Verify a callback with it as you would verify a webhook's delivery.
+   */
+  async callbackSecret(options: ChangeOptions = {}): Promise<string> {
+    checkOptions("webhooks.callbackSecret", options, { ...changeOptionNames });
+    const request = {
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(webhookPb.WebhookService).revealCallbackSecret({ ...request, requestId }, call));
+    return response.secret;
+  }
+
+  /**
+   * Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of
+   * earlier callbacks, so let your endpoint accept both secrets first.
+   *
+   * @param secret The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
+   * length is 256 characters.
+   */
+  async setCallbackSecret(secret: string, options: ChangeOptions = {}): Promise<void> {
+    checkOptions("webhooks.setCallbackSecret", options, { ...changeOptionNames });
+    const request = {
+      secret: convert.checkedType("secret", secret, "string"),
+    };
+    await this.caller.change(options, (call, requestId) => this.caller.stub(webhookPb.WebhookService).setCallbackSecret({ ...request, requestId }, call));
+  }
 }
 
 /** The administrative calls of `CorvoClient`. */
@@ -1639,11 +1668,12 @@ export class ClientBase extends WorkCalls {
    * @param jobId The ID of the job.
    */
   async createJobToken(jobId: string, options: CreateJobTokenOptions = {}): Promise<JobToken> {
-    checkOptions("createJobToken", options, { ...callOptionNames, ttlMs: true, logs: true, signals: true });
+    checkOptions("createJobToken", options, { ...callOptionNames, ttlMs: true, logs: true, questions: true, signals: true });
     const request = {
       jobId: convert.checkedType("jobId", jobId, "string"),
       ttlMs: options.ttlMs === undefined ? undefined : BigInt(convert.checkedInteger("ttlMs", options.ttlMs, 0, 86400000)),
       logs: options.logs === undefined ? undefined : convert.checkedType("logs", options.logs, "boolean"),
+      questions: options.questions === undefined ? undefined : convert.checkedType("questions", options.questions, "boolean"),
       signals: options.signals === undefined ? undefined : convert.checkedList("signals", options.signals).map((item) => convert.checkedType("signals", item, "string")),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(outputPb.OutputService).createJobToken(request, call));

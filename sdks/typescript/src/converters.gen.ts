@@ -86,6 +86,7 @@ export function decodeIdentity(message: authPb.WhoAmIResponse): Identity {
     capabilities: message.capabilities.map((item) => decodeCapability(item)),
     protectedMode: message.protectedMode,
     serverAdmin: message.serverAdmin,
+    callerId: message.callerId,
   };
 }
 
@@ -1102,6 +1103,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     scheduleId: message.scheduleId,
     scheduleSlotAt: message.scheduleSlotAt === undefined ? undefined : timestampDate(message.scheduleSlotAt),
     callbackUrl: message.callbackUrl,
+    creator: message.creator,
     artifacts: message.artifacts.map((item) => decodeArtifact(item)),
     flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
     timeLimitMs: Number(message.timeLimitMs),
@@ -1184,6 +1186,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     delayMs: 0n,
     idempotencyKey: "",
     callbackUrl: "",
+    creator: "",
     ending: undefined,
     ignoreMissingDependencies: false,
     flow: undefined,

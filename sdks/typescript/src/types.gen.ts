@@ -188,6 +188,11 @@ export interface Identity {
    * other namespaces and change server-wide webhooks, approval policies and budgets.
    */
   serverAdmin: boolean;
+  /**
+   * An ID for your API key or user. Unlike a name, it never changes, and no other caller can have it. It is not
+   * a secret. You can record it as a job's `creator`.
+   */
+  callerId: string;
 }
 
 /** Tells you whether you may call one API method. */
@@ -1888,7 +1893,7 @@ export interface Demand {
 export interface WebhookInfo {
   /** The webhook's ID. It starts with `wh_`, unless you chose the ID yourself. */
   id: string;
-  /** The URL that receives the events. */
+  /** The URL that receives the events. It is empty for the built-in webhook that sends the callbacks of jobs. */
   url: string;
   /** The event types that the webhook receives, such as `completed` or `dead`. `*` means all types. */
   events: string[];
@@ -2108,6 +2113,8 @@ export interface JobInfo<Result = unknown> {
   scheduleSlotAt: Date | undefined;
   /** The URL that receives a POST request when the job is completed, dead or cancelled. */
   callbackUrl: string;
+  /** The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server has verified it. */
+  creator: string;
   /** Links to the files that the job produced. The list is empty until the job has finished. */
   artifacts: Artifact[];
   /** The job's limits, group and sequence, if it has any. */
@@ -2301,8 +2308,16 @@ export interface ListEventsOptions extends CallOptions {
 export interface CreateJobTokenOptions extends CallOptions {
   /** How long the token is valid. The default is 15 minutes, and the maximum is 24 hours. */
   ttlMs?: number;
-  /** Lets the token read the job's log lines too. By default it reads all other kinds of entries. */
+  /**
+   * Lets the token read the job's log lines too. By default it reads only text, data, progress and the job's
+   * end.
+   */
   logs?: boolean;
+  /**
+   * Lets the token read the job's questions too. They are written for reviewers, so they are left out by
+   * default.
+   */
+  questions?: boolean;
   /**
    * The names of the signals that the token may send to the job. By default it may send none. The list can have
    * at most 16 items.

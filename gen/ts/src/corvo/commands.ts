@@ -115,6 +115,9 @@ export enum Verb {
   WRITE_STEPS = 111,
   SIGNAL = 112,
   APPEND_OUTPUT = 113,
+  REVEAL_CALLBACK_SECRET = 116,
+  SET_CALLBACK_SECRET = 117,
+  ERASE_QUOTES = 118,
 }
 
 /** The methods that have the `command` option. */
@@ -194,4 +197,6 @@ export const commandTable = [
   { verb: Verb.DELETE_WEBHOOK, method: WebhookService.method.deleteWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REDELIVER_WEBHOOK, method: WebhookService.method.redeliverWebhook, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.TEST_WEBHOOK, method: WebhookService.method.testWebhook, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.REVEAL_CALLBACK_SECRET, method: WebhookService.method.revealCallbackSecret, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SET_CALLBACK_SECRET, method: WebhookService.method.setCallbackSecret, addsJobs: false, mayNeedArchive: false },
 ] as const;

@@ -60,6 +60,7 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.delayMs !== 0 && (v = c.number(r.delayMs, "delay_ms", EnqueueRequestRules.delayMs)) !== undefined) return v;
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart && (v = c.text(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, "idempotency_key", EnqueueRequestRules.idempotencyKey, o)) !== undefined) return v;
   if (r.callbackUrlEnd > r.callbackUrlStart && (v = c.text(buf, r.callbackUrlStart, r.callbackUrlEnd, "callback_url", EnqueueRequestRules.callbackUrl, o)) !== undefined) return v;
+  if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", EnqueueRequestRules.creator, o)) !== undefined) return v;
   if (r.hasEnding && (v = checkJobEnding(sharedJobEnding.read(buf, r.endingStart, r.endingEnd), c, o)) !== undefined) return c.within("ending", v);
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   if (r.timeLimitMs !== 0 && (v = c.number(r.timeLimitMs, "time_limit_ms", EnqueueRequestRules.timeLimitMs)) !== undefined) return v;
@@ -351,6 +352,7 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.batchIdEnd > r.batchIdStart && (v = c.text(buf, r.batchIdStart, r.batchIdEnd, "batch_id", LifecycleEnqueueItemRules.batchId, o)) !== undefined) return v;
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart && (v = c.text(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, "idempotency_key", noRules, o)) !== undefined) return v;
   if (r.callbackUrlEnd > r.callbackUrlStart && (v = c.text(buf, r.callbackUrlStart, r.callbackUrlEnd, "callback_url", noRules, o)) !== undefined) return v;
+  if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", noRules, o)) !== undefined) return v;
   if (r.hasEnding && (v = checkJobEnding(sharedJobEnding.read(buf, r.endingStart, r.endingEnd), c, o)) !== undefined) return c.within("ending", v);
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   return undefined;

@@ -126,6 +126,7 @@ export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
   delayMs: { ...noRules, min: 0, max: 31622400000 },
   idempotencyKey: { ...noRules, maxLength: 255 },
   callbackUrl: { ...noRules, maxLength: 2048, format: 4 },
+  creator: { ...noRules, maxLength: 64 },
   timeLimitMs: { ...noRules, min: 0, max: 86400000 },
 }))();
 
@@ -738,7 +739,7 @@ export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const DeleteWebhookRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 64, names: 4 },
+  id: { ...noRules, required: true, maxLength: 80, names: 4 },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
@@ -748,13 +749,22 @@ export const ListWebhookDeliveriesRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const RedeliverWebhookRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 64, names: 4 },
+  id: { ...noRules, required: true, maxLength: 80, names: 4 },
   eventIds: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 64 } },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
 export const TestWebhookRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 64, names: 4 },
+  id: { ...noRules, required: true, maxLength: 80, names: 4 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const RevealCallbackSecretRequestRules = /*@__PURE__*/ (() => ({
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const SetCallbackSecretRequestRules = /*@__PURE__*/ (() => ({
+  secret: { ...noRules, required: true, maxLength: 256 },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 

@@ -147,6 +147,8 @@ export interface Responses {
   listWebhookDeliveries: ListWebhookDeliveriesResponse;
   redeliverWebhook: RedeliverWebhookResponse;
   testWebhook: TestWebhookResponse;
+  revealCallbackSecret: RevealCallbackSecretResponse;
+  setCallbackSecret: SetCallbackSecretResponse;
 }
 
 export interface OutputEntry {
@@ -216,6 +218,7 @@ export interface WhoAmIResponse {
   capabilities: Capability[];
   protected_mode?: boolean;
   server_admin?: boolean;
+  caller_id: string;
 }
 
 export interface ApiKey {
@@ -439,6 +442,7 @@ export interface Job {
   schedule_id?: string;
   schedule_slot_at?: string;
   callback_url?: string;
+  creator?: string;
   artifacts?: JobArtifact[];
   flow?: Flow;
   time_limit_ms?: number;
@@ -1140,6 +1144,14 @@ export interface TestWebhookResponse {
   event_id: string;
 }
 
+export interface RevealCallbackSecretResponse {
+  secret: string;
+}
+
+export interface SetCallbackSecretResponse {
+  status: string;
+}
+
 export interface Iteration {
   id: number;
   job_id: string;
@@ -1593,6 +1605,7 @@ export interface EnqueueRequest {
   delay_ms?: number;
   idempotency_key?: string;
   callback_url?: string;
+  creator?: string;
   ending?: JobEnding;
   ignore_missing_dependencies?: boolean;
   flow?: Flow;

@@ -1467,6 +1467,38 @@ class Webhooks(Calls):
         result: str = response.event_id
         return result
 
+    async def callback_secret(self, *, request_id: str | None = None) -> str:
+        """Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first
+        needed. Anyone who has the secret can forge a callback, so the audit log records this request.
+
+        Args:
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The secret. Verify a callback with it as you would verify a webhook's delivery.
+        """
+        request = webhook_pb2.RevealCallbackSecretRequest(
+        )
+        response = await self._change(request, webhook_pb2.RevealCallbackSecretResponse, request_id)
+        result: str = response.secret
+        return result
+
+    async def set_callback_secret(self, secret: str, *, request_id: str | None = None) -> None:
+        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts
+        of earlier callbacks, so let your endpoint accept both secrets first.
+
+        Args:
+            secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
+                length is 256 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        request = webhook_pb2.SetCallbackSecretRequest(
+            secret=secret,
+        )
+        await self._change(request, webhook_pb2.SetCallbackSecretResponse, request_id)
+
 
 class ClientBase(Calls):
     """The administrative calls of the client."""
@@ -1919,15 +1951,17 @@ class ClientBase(Calls):
         result: EventPage = decode_event_page(response)
         return result
 
-    async def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    async def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
             job_id: The ID of the job.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
-            logs: Lets the token read the job's log lines too. By default it reads all other kinds of
-                entries.
+            logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
+                and the job's end.
+            questions: Lets the token read the job's questions too. They are written for reviewers, so they
+                are left out by default.
             signals: The names of the signals that the token may send to the job. By default it may send
                 none. The list can have at most 16 items.
         """
@@ -1935,6 +1969,7 @@ class ClientBase(Calls):
             job_id=job_id,
             ttl_ms=None if ttl is None else convert.duration_in("ttl", ttl, 1000),
             logs=logs,
+            questions=questions,
             signals=None if signals is None else [item for item in convert.items("signals", signals)],
         )
         response = await self._connection.call(request, output_pb2.CreateJobTokenResponse)
@@ -3002,6 +3037,31 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.test(webhook_id, request_id=request_id))
 
+    def callback_secret(self, *, request_id: str | None = None) -> str:
+        """Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first
+        needed. Anyone who has the secret can forge a callback, so the audit log records this request.
+
+        Args:
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The secret. Verify a callback with it as you would verify a webhook's delivery.
+        """
+        return run(self._calls.callback_secret(request_id=request_id))
+
+    def set_callback_secret(self, secret: str, *, request_id: str | None = None) -> None:
+        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts
+        of earlier callbacks, so let your endpoint accept both secrets first.
+
+        Args:
+            secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
+                length is 256 characters.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+        """
+        return run(self._calls.set_callback_secret(secret, request_id=request_id))
+
 
 class SyncClientBase(SyncCalls):
     """The administrative calls of the client."""
@@ -3341,19 +3401,21 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.events(after=after, limit=limit, queues=queues, job_ids=job_ids, types=types))
 
-    def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
+    def create_job_token(self, job_id: str, *, ttl: Duration | None = None, logs: bool | None = None, questions: bool | None = None, signals: Sequence[str] | None = None) -> JobToken:
         """Creates a short-lived token with which a browser can follow one job's output. The token never allows more
         than the API key that created it, and stops working when that key is revoked.
 
         Args:
             job_id: The ID of the job.
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
-            logs: Lets the token read the job's log lines too. By default it reads all other kinds of
-                entries.
+            logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
+                and the job's end.
+            questions: Lets the token read the job's questions too. They are written for reviewers, so they
+                are left out by default.
             signals: The names of the signals that the token may send to the job. By default it may send
                 none. The list can have at most 16 items.
         """
-        return run(self._calls.create_job_token(job_id, ttl=ttl, logs=logs, signals=signals))
+        return run(self._calls.create_job_token(job_id, ttl=ttl, logs=logs, questions=questions, signals=signals))
 
     def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
         """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three

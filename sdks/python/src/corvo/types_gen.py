@@ -328,6 +328,8 @@ class Identity:
         server_admin: True if you are an admin of the `default` namespace with access to all queues. Only
             these admins can act in other namespaces and change server-wide webhooks, approval policies and
             budgets.
+        caller_id: An ID for your API key or user. Unlike a name, it never changes, and no other caller can
+            have it. It is not a secret. You can record it as a job's `creator`.
     """
 
     principal: str
@@ -341,6 +343,7 @@ class Identity:
     capabilities: list[Capability]
     protected_mode: bool
     server_admin: bool
+    caller_id: str
 
 
 def decode_identity(message: auth_pb2.WhoAmIResponse) -> Identity:
@@ -356,6 +359,7 @@ def decode_identity(message: auth_pb2.WhoAmIResponse) -> Identity:
         capabilities=[decode_capability(item) for item in message.capabilities],
         protected_mode=message.protected_mode,
         server_admin=message.server_admin,
+        caller_id=message.caller_id,
     )
 
 
@@ -3103,7 +3107,8 @@ class WebhookInfo:
 
     Attributes:
         id: The webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
-        url: The URL that receives the events.
+        url: The URL that receives the events. It is empty for the built-in webhook that sends the callbacks
+            of jobs.
         events: The event types that the webhook receives, such as `completed` or `dead`. `*` means all
             types.
         queues: The queues whose events the webhook receives. If the list is empty, it receives events from
@@ -3343,6 +3348,8 @@ class JobInfo(Generic[Result]):
         schedule_id: The ID of the schedule that created the job, if any.
         schedule_slot_at: The time of the scheduled run that created the job.
         callback_url: The URL that receives a POST request when the job is completed, dead or cancelled.
+        creator: The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server
+            has verified it.
         artifacts: Links to the files that the job produced. The list is empty until the job has finished.
         flow: The job's limits, group and sequence, if it has any.
         time_limit: The longest time in seconds that one attempt may run, or 0 for no limit.
@@ -3398,6 +3405,7 @@ class JobInfo(Generic[Result]):
     schedule_id: str | None
     schedule_slot_at: datetime | None
     callback_url: str | None
+    creator: str | None
     artifacts: list[Artifact]
     flow: Flow | None
     time_limit: float
@@ -3478,6 +3486,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         schedule_id=message.schedule_id or None,
         schedule_slot_at=message.schedule_slot_at.ToDatetime(UTC) if message.HasField("schedule_slot_at") else None,
         callback_url=message.callback_url or None,
+        creator=message.creator or None,
         artifacts=[decode_artifact(item) for item in message.artifacts],
         flow=decode_flow(message.flow) if message.HasField("flow") else None,
         time_limit=message.time_limit_ms / 1000,

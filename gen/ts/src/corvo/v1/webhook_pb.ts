@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/webhook.proto.
  */
 export const file_corvo_v1_webhook: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS93ZWJob29rLnByb3RvEghjb3J2by52MSLGAwoHV2ViaG9vaxISCgJpZBgBIAEoCUIGirUYAhgBEhMKA3VybBgCIAEoCUIGirUYAhgBEhYKBmV2ZW50cxgDIAMoCUIGirUYAhgBEg4KBnF1ZXVlcxgEIAMoCRIaCgpoYXNfc2VjcmV0GAUgASgIQgaKtRgCGAESFwoHZW5hYmxlZBgGIAEoCEIGirUYAhgBEhsKC3JldHJ5X2xpbWl0GAcgASgFQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIYChBsYXN0X3N0YXR1c19jb2RlGAkgASgFEhIKCmxhc3RfZXJyb3IYCiABKAkSNAoQbGFzdF9kZWxpdmVyeV9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGQoJZGVsaXZlcmVkGAwgASgDQgaKtRgCGAESFwoHcGVuZGluZxgNIAEoA0IGirUYAhgBEhQKBGRlYWQYDiABKANCBoq1GAIYARIXCgdkcm9wcGVkGA8gASgDQgaKtRgCGAESGQoJbmFtZXNwYWNlGBAgASgJQgaKtRgCQAYiKQoTTGlzdFdlYmhvb2tzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIl8KFExpc3RXZWJob29rc1Jlc3BvbnNlEisKCHdlYmhvb2tzGAEgAygLMhEuY29ydm8udjEuV2ViaG9va0IGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLGAgoRU2V0V2ViaG9va1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJgQBIZCgN1cmwYAiABKAlCDIq1GAhYAWCAEJgBBBIdCgZldmVudHMYAyADKAlCDYq1GAloQKIBBFgBYEASHAoGc2VjcmV0GAQgASgJQgeKtRgDYIACSACIAQESFAoHZW5hYmxlZBgFIAEoCEgBiAEBEiIKC3JldHJ5X2xpbWl0GAYgASgFQg2KtRgJeQAAAAAAAFlAEh4KBnF1ZXVlcxgHIAMoCUIOirUYCmhkogEFWAFg/wESFwoPZ2VuZXJhdGVfc2VjcmV0GAggASgIEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIAUIJCgdfc2VjcmV0QgoKCF9lbmFibGVkIlgKElNldFdlYmhvb2tSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARISCgJpZBgCIAEoCUIGirUYAhgBEg4KBnNlY3JldBgDIAEoCToGmrUYAggBImsKFERlbGV0ZVdlYmhvb2tSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJFChVEZWxldGVXZWJob29rUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFAoCaWQYAiABKAlCCIq1GAQYAUAEInsKHExpc3RXZWJob29rRGVsaXZlcmllc1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABBIkCgVzdGF0ZRgCIAEoCUIVirUYEYoBB3BlbmRpbmeKAQRkZWFkEg0KBWxpbWl0GAMgASgFEhIKCW1pbl9pbmRleBi/ASABKAQiqQIKD1dlYmhvb2tEZWxpdmVyeRIYCghldmVudF9pZBgBIAEoCUIGirUYAhgBEhMKA3NlcRgCIAEoBEIGirUYAhgBEhQKBHR5cGUYAyABKAlCBoq1GAIYARIOCgZqb2JfaWQYBCABKAkSFQoFcXVldWUYBSABKAlCBoq1GAJAARImCgJhdBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoFc3RhdGUYByABKAlCBoq1GAIYARIQCghhdHRlbXB0cxgIIAEoBRIYChBsYXN0X3N0YXR1c19jb2RlGAkgASgFEhIKCmxhc3RfZXJyb3IYCiABKAkSKwoHZGVhZF9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAicgodTGlzdFdlYmhvb2tEZWxpdmVyaWVzUmVzcG9uc2USNQoKZGVsaXZlcmllcxgBIAMoCzIZLmNvcnZvLnYxLldlYmhvb2tEZWxpdmVyeUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKUAQoXUmVkZWxpdmVyV2ViaG9va1JlcXVlc3QSFgoCaWQYASABKAlCCoq1GAZABFgBYEASJAoJZXZlbnRfaWRzGAIgAygJQhGKtRgNaOgHogEEWAFgQOgBARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiTwoYUmVkZWxpdmVyV2ViaG9va1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhsKC3JlZGVsaXZlcmVkGAIgASgFQgaKtRgCGAEiaQoSVGVzdFdlYmhvb2tSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJHChNUZXN0V2ViaG9va1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGV2ZW50X2lkGAIgASgJQgaKtRgCGAEy+QcKDldlYmhvb2tTZXJ2aWNlEowBCgxMaXN0V2ViaG9va3MSHS5jb3J2by52MS5MaXN0V2ViaG9va3NSZXF1ZXN0Gh4uY29ydm8udjEuTGlzdFdlYmhvb2tzUmVzcG9uc2UiPZACAaK1GBQKCHdlYmhvb2tzEgRyZWFkGAMgBoLT5JMCHGIId2ViaG9va3MSEC9hcGkvdjEvd2ViaG9va3MSmgEKClNldFdlYmhvb2sSGy5jb3J2by52MS5TZXRXZWJob29rUmVxdWVzdBocLmNvcnZvLnYxLlNldFdlYmhvb2tSZXNwb25zZSJRkrUYEzINV0VCSE9PS19FUlJPUkgBUAGitRgVCgh3ZWJob29rcxIFd3JpdGUYBiAGqrUYAggvgtPkkwIVOgEqIhAvYXBpL3YxL3dlYmhvb2tzEqQBCg1EZWxldGVXZWJob29rEh4uY29ydm8udjEuRGVsZXRlV2ViaG9va1JlcXVlc3QaHy5jb3J2by52MS5EZWxldGVXZWJob29rUmVzcG9uc2UiUpK1GBEyDVdFQkhPT0tfRVJST1JIAaK1GBYKCHdlYmhvb2tzEgZkZWxldGUYBiAGqrUYAggwgtPkkwIXKhUvYXBpL3YxL3dlYmhvb2tzL3tpZH0SrQEKFUxpc3RXZWJob29rRGVsaXZlcmllcxImLmNvcnZvLnYxLkxpc3RXZWJob29rRGVsaXZlcmllc1JlcXVlc3QaJy5jb3J2by52MS5MaXN0V2ViaG9va0RlbGl2ZXJpZXNSZXNwb25zZSJDkAIBorUYFAoId2ViaG9va3MSBHJlYWQYAyAGgtPkkwIiEiAvYXBpL3YxL3dlYmhvb2tzL3tpZH0vZGVsaXZlcmllcxK7AQoQUmVkZWxpdmVyV2ViaG9vaxIhLmNvcnZvLnYxLlJlZGVsaXZlcldlYmhvb2tSZXF1ZXN0GiIuY29ydm8udjEuUmVkZWxpdmVyV2ViaG9va1Jlc3BvbnNlImCStRgTMg1XRUJIT09LX0VSUk9SQAFIAaK1GBUKCHdlYmhvb2tzEgV3cml0ZRgGIAaqtRgCCDGC0+STAiQ6ASoiHy9hcGkvdjEvd2ViaG9va3Mve2lkfS9yZWRlbGl2ZXISpQEKC1Rlc3RXZWJob29rEhwuY29ydm8udjEuVGVzdFdlYmhvb2tSZXF1ZXN0Gh0uY29ydm8udjEuVGVzdFdlYmhvb2tSZXNwb25zZSJZkrUYETINV0VCSE9PS19FUlJPUkgBorUYFQoId2ViaG9va3MSBXdyaXRlGAYgBqq1GAIIMoLT5JMCHzoBKiIaL2FwaS92MS93ZWJob29rcy97aWR9L3Rlc3RCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChZjb3J2by92MS93ZWJob29rLnByb3RvEghjb3J2by52MSLGAwoHV2ViaG9vaxISCgJpZBgBIAEoCUIGirUYAhgBEhMKA3VybBgCIAEoCUIGirUYAhgBEhYKBmV2ZW50cxgDIAMoCUIGirUYAhgBEg4KBnF1ZXVlcxgEIAMoCRIaCgpoYXNfc2VjcmV0GAUgASgIQgaKtRgCGAESFwoHZW5hYmxlZBgGIAEoCEIGirUYAhgBEhsKC3JldHJ5X2xpbWl0GAcgASgFQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIYChBsYXN0X3N0YXR1c19jb2RlGAkgASgFEhIKCmxhc3RfZXJyb3IYCiABKAkSNAoQbGFzdF9kZWxpdmVyeV9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASGQoJZGVsaXZlcmVkGAwgASgDQgaKtRgCGAESFwoHcGVuZGluZxgNIAEoA0IGirUYAhgBEhQKBGRlYWQYDiABKANCBoq1GAIYARIXCgdkcm9wcGVkGA8gASgDQgaKtRgCGAESGQoJbmFtZXNwYWNlGBAgASgJQgaKtRgCQAYiKQoTTGlzdFdlYmhvb2tzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIl8KFExpc3RXZWJob29rc1Jlc3BvbnNlEisKCHdlYmhvb2tzGAEgAygLMhEuY29ydm8udjEuV2ViaG9va0IGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLGAgoRU2V0V2ViaG9va1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJgQBIZCgN1cmwYAiABKAlCDIq1GAhYAWCAEJgBBBIdCgZldmVudHMYAyADKAlCDYq1GAloQKIBBFgBYEASHAoGc2VjcmV0GAQgASgJQgeKtRgDYIACSACIAQESFAoHZW5hYmxlZBgFIAEoCEgBiAEBEiIKC3JldHJ5X2xpbWl0GAYgASgFQg2KtRgJeQAAAAAAAFlAEh4KBnF1ZXVlcxgHIAMoCUIOirUYCmhkogEFWAFg/wESFwoPZ2VuZXJhdGVfc2VjcmV0GAggASgIEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIAUIJCgdfc2VjcmV0QgoKCF9lbmFibGVkIlgKElNldFdlYmhvb2tSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARISCgJpZBgCIAEoCUIGirUYAhgBEg4KBnNlY3JldBgDIAEoCToGmrUYAggBImsKFERlbGV0ZVdlYmhvb2tSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBQEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJFChVEZWxldGVXZWJob29rUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFAoCaWQYAiABKAlCCIq1GAQYAUAEInsKHExpc3RXZWJob29rRGVsaXZlcmllc1JlcXVlc3QSEgoCaWQYASABKAlCBoq1GAJABBIkCgVzdGF0ZRgCIAEoCUIVirUYEYoBB3BlbmRpbmeKAQRkZWFkEg0KBWxpbWl0GAMgASgFEhIKCW1pbl9pbmRleBi/ASABKAQiqQIKD1dlYmhvb2tEZWxpdmVyeRIYCghldmVudF9pZBgBIAEoCUIGirUYAhgBEhMKA3NlcRgCIAEoBEIGirUYAhgBEhQKBHR5cGUYAyABKAlCBoq1GAIYARIOCgZqb2JfaWQYBCABKAkSFQoFcXVldWUYBSABKAlCBoq1GAJAARImCgJhdBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoFc3RhdGUYByABKAlCBoq1GAIYARIQCghhdHRlbXB0cxgIIAEoBRIYChBsYXN0X3N0YXR1c19jb2RlGAkgASgFEhIKCmxhc3RfZXJyb3IYCiABKAkSKwoHZGVhZF9hdBgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAicgodTGlzdFdlYmhvb2tEZWxpdmVyaWVzUmVzcG9uc2USNQoKZGVsaXZlcmllcxgBIAMoCzIZLmNvcnZvLnYxLldlYmhvb2tEZWxpdmVyeUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKUAQoXUmVkZWxpdmVyV2ViaG9va1JlcXVlc3QSFgoCaWQYASABKAlCCoq1GAZABFgBYFASJAoJZXZlbnRfaWRzGAIgAygJQhGKtRgNaOgHogEEWAFgQOgBARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiTwoYUmVkZWxpdmVyV2ViaG9va1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhsKC3JlZGVsaXZlcmVkGAIgASgFQgaKtRgCGAEiaQoSVGVzdFdlYmhvb2tSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBQEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJHChNUZXN0V2ViaG9va1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGV2ZW50X2lkGAIgASgJQgaKtRgCGAEicgobUmV2ZWFsQ2FsbGJhY2tTZWNyZXRSZXF1ZXN0Eh4KDmluaXRpYWxfc2VjcmV0GAEgASgJQgaKtRgCIAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCI2ChxSZXZlYWxDYWxsYmFja1NlY3JldFJlc3BvbnNlEhYKBnNlY3JldBgBIAEoCUIGirUYAhgBImoKGFNldENhbGxiYWNrU2VjcmV0UmVxdWVzdBIZCgZzZWNyZXQYASABKAlCCYq1GAVYAWCAAhIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjMKGVNldENhbGxiYWNrU2VjcmV0UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEyiwsKDldlYmhvb2tTZXJ2aWNlEowBCgxMaXN0V2ViaG9va3MSHS5jb3J2by52MS5MaXN0V2ViaG9va3NSZXF1ZXN0Gh4uY29ydm8udjEuTGlzdFdlYmhvb2tzUmVzcG9uc2UiPZACAaK1GBQKCHdlYmhvb2tzEgRyZWFkGAMgBoLT5JMCHGIId2ViaG9va3MSEC9hcGkvdjEvd2ViaG9va3MSmgEKClNldFdlYmhvb2sSGy5jb3J2by52MS5TZXRXZWJob29rUmVxdWVzdBocLmNvcnZvLnYxLlNldFdlYmhvb2tSZXNwb25zZSJRkrUYEzINV0VCSE9PS19FUlJPUkgBUAGitRgVCgh3ZWJob29rcxIFd3JpdGUYBiAGqrUYAggvgtPkkwIVOgEqIhAvYXBpL3YxL3dlYmhvb2tzEqQBCg1EZWxldGVXZWJob29rEh4uY29ydm8udjEuRGVsZXRlV2ViaG9va1JlcXVlc3QaHy5jb3J2by52MS5EZWxldGVXZWJob29rUmVzcG9uc2UiUpK1GBEyDVdFQkhPT0tfRVJST1JIAaK1GBYKCHdlYmhvb2tzEgZkZWxldGUYBiAGqrUYAggwgtPkkwIXKhUvYXBpL3YxL3dlYmhvb2tzL3tpZH0SrQEKFUxpc3RXZWJob29rRGVsaXZlcmllcxImLmNvcnZvLnYxLkxpc3RXZWJob29rRGVsaXZlcmllc1JlcXVlc3QaJy5jb3J2by52MS5MaXN0V2ViaG9va0RlbGl2ZXJpZXNSZXNwb25zZSJDkAIBorUYFAoId2ViaG9va3MSBHJlYWQYAyAGgtPkkwIiEiAvYXBpL3YxL3dlYmhvb2tzL3tpZH0vZGVsaXZlcmllcxK7AQoQUmVkZWxpdmVyV2ViaG9vaxIhLmNvcnZvLnYxLlJlZGVsaXZlcldlYmhvb2tSZXF1ZXN0GiIuY29ydm8udjEuUmVkZWxpdmVyV2ViaG9va1Jlc3BvbnNlImCStRgTMg1XRUJIT09LX0VSUk9SQAFIAaK1GBUKCHdlYmhvb2tzEgV3cml0ZRgGIAaqtRgCCDGC0+STAiQ6ASoiHy9hcGkvdjEvd2ViaG9va3Mve2lkfS9yZWRlbGl2ZXISpQEKC1Rlc3RXZWJob29rEhwuY29ydm8udjEuVGVzdFdlYmhvb2tSZXF1ZXN0Gh0uY29ydm8udjEuVGVzdFdlYmhvb2tSZXNwb25zZSJZkrUYETINV0VCSE9PS19FUlJPUkgBorUYFQoId2ViaG9va3MSBXdyaXRlGAYgBqq1GAIIMoLT5JMCHzoBKiIaL2FwaS92MS93ZWJob29rcy97aWR9L3Rlc3QSzQEKFFJldmVhbENhbGxiYWNrU2VjcmV0EiUuY29ydm8udjEuUmV2ZWFsQ2FsbGJhY2tTZWNyZXRSZXF1ZXN0GiYuY29ydm8udjEuUmV2ZWFsQ2FsbGJhY2tTZWNyZXRSZXNwb25zZSJmkrUYETINV0VCSE9PS19FUlJPUkABorUYFQoId2ViaG9va3MSBXdyaXRlGAYgBqq1GAIIdILT5JMCLDoBKiInL2FwaS92MS93ZWJob29rcy9jYWxsYmFjay1zZWNyZXQvcmV2ZWFsEr8BChFTZXRDYWxsYmFja1NlY3JldBIiLmNvcnZvLnYxLlNldENhbGxiYWNrU2VjcmV0UmVxdWVzdBojLmNvcnZvLnYxLlNldENhbGxiYWNrU2VjcmV0UmVzcG9uc2UiYZK1GA8yDVdFQkhPT0tfRVJST1KitRgVCgh3ZWJob29rcxIFd3JpdGUYBiAGqrUYAgh1gtPkkwIpOgEqIiQvYXBpL3YxL3dlYmhvb2tzL2NhbGxiYWNrLXNlY3JldC9zZXRCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A webhook with its settings and delivery statistics.
@@ -32,7 +32,7 @@ export type Webhook = Message<"corvo.v1.Webhook"> & {
   id: string;
 
   /**
-   * The URL that receives the events.
+   * The URL that receives the events. It is empty for the built-in webhook that sends the callbacks of jobs.
    *
    * @generated from field: string url = 2;
    */
@@ -689,6 +689,121 @@ export const TestWebhookResponseSchema: GenMessage<TestWebhookResponse> = /*@__P
   messageDesc(file_corvo_v1_webhook, 13);
 
 /**
+ * The parameters of `RevealCallbackSecret`.
+ *
+ * @generated from message corvo.v1.RevealCallbackSecretRequest
+ */
+export type RevealCallbackSecretRequest = Message<"corvo.v1.RevealCallbackSecretRequest"> & {
+  /**
+   * The secret to store if the namespace has none yet. The server sets this field and ignores any value that you send.
+   *
+   * @generated from field: string initial_secret = 1;
+   */
+  initialSecret: string;
+
+  /**
+   * This field has no effect, because the request is always safe to retry.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.RevealCallbackSecretRequest.
+ * Use `create(RevealCallbackSecretRequestSchema)` to create a new message.
+ */
+export const RevealCallbackSecretRequestSchema: GenMessage<RevealCallbackSecretRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_webhook, 14);
+
+/**
+ * The result of `RevealCallbackSecret`.
+ *
+ * @generated from message corvo.v1.RevealCallbackSecretResponse
+ */
+export type RevealCallbackSecretResponse = Message<"corvo.v1.RevealCallbackSecretResponse"> & {
+  /**
+   * The secret. Verify a callback with it as you would verify a webhook's delivery.
+   *
+   * @generated from field: string secret = 1;
+   */
+  secret: string;
+};
+
+/**
+ * Describes the message corvo.v1.RevealCallbackSecretResponse.
+ * Use `create(RevealCallbackSecretResponseSchema)` to create a new message.
+ */
+export const RevealCallbackSecretResponseSchema: GenMessage<RevealCallbackSecretResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_webhook, 15);
+
+/**
+ * The parameters of `SetCallbackSecret`.
+ *
+ * @generated from message corvo.v1.SetCallbackSecretRequest
+ */
+export type SetCallbackSecretRequest = Message<"corvo.v1.SetCallbackSecretRequest"> & {
+  /**
+   * The new secret. Use `whsec_` followed by at least 24 random bytes in base64.
+   *
+   * @generated from field: string secret = 1;
+   */
+  secret: string;
+
+  /**
+   * A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+   * get the original response and the request is not executed again.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Checks the request without executing it. You get the error that the real request would return, or an empty response
+   * if it would succeed.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.SetCallbackSecretRequest.
+ * Use `create(SetCallbackSecretRequestSchema)` to create a new message.
+ */
+export const SetCallbackSecretRequestSchema: GenMessage<SetCallbackSecretRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_webhook, 16);
+
+/**
+ * The result of `SetCallbackSecret`.
+ *
+ * @generated from message corvo.v1.SetCallbackSecretResponse
+ */
+export type SetCallbackSecretResponse = Message<"corvo.v1.SetCallbackSecretResponse"> & {
+  /**
+   * This field is always `ok`.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message corvo.v1.SetCallbackSecretResponse.
+ * Use `create(SetCallbackSecretResponseSchema)` to create a new message.
+ */
+export const SetCallbackSecretResponseSchema: GenMessage<SetCallbackSecretResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_webhook, 17);
+
+/**
  * Manages webhooks, which send events to your HTTP endpoint. Each event is delivered at least once, always with the
  * same event ID, and the events of one job arrive in order. Pending deliveries survive restarts.
  *
@@ -768,6 +883,28 @@ export const WebhookService: GenService<{
     methodKind: "unary";
     input: typeof TestWebhookRequestSchema;
     output: typeof TestWebhookResponseSchema;
+  },
+  /**
+   * Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+   * Anyone who has the secret can forge a callback, so the audit log records this request.
+   *
+   * @generated from rpc corvo.v1.WebhookService.RevealCallbackSecret
+   */
+  revealCallbackSecret: {
+    methodKind: "unary";
+    input: typeof RevealCallbackSecretRequestSchema;
+    output: typeof RevealCallbackSecretResponseSchema;
+  },
+  /**
+   * Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+   * callbacks, so let your endpoint accept both secrets first.
+   *
+   * @generated from rpc corvo.v1.WebhookService.SetCallbackSecret
+   */
+  setCallbackSecret: {
+    methodKind: "unary";
+    input: typeof SetCallbackSecretRequestSchema;
+    output: typeof SetCallbackSecretResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_corvo_v1_webhook, 0);

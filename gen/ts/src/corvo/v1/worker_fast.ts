@@ -1060,6 +1060,8 @@ export class EnqueueRequestReader extends Reader {
   idempotencyKeyEnd = 0;
   callbackUrlStart = 0;
   callbackUrlEnd = 0;
+  creatorStart = 0;
+  creatorEnd = 0;
   endingStart = 0;
   endingEnd = 0;
   hasEnding = false;
@@ -1149,6 +1151,8 @@ export class EnqueueRequestReader extends Reader {
     this.idempotencyKeyEnd = 0;
     this.callbackUrlStart = 0;
     this.callbackUrlEnd = 0;
+    this.creatorStart = 0;
+    this.creatorEnd = 0;
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
@@ -1839,6 +1843,24 @@ export class EnqueueRequestReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
+        case 145: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.creatorEnd !== 0) this.hasUnknown = true;
+          this.creatorStart = pos;
+          this.creatorEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -1899,6 +1921,7 @@ export const EnqueueRequestTag = {
   delayMs: 976,
   idempotencyKey: 1050,
   callbackUrl: 1058,
+  creator: 1162,
   ending: 1066,
   ignoreMissingDependencies: 1096,
   flow: 1074,
@@ -1940,6 +1963,7 @@ export interface EnqueueRequestInit {
   delayMs?: number | bigint;
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
+  creator?: string | Uint8Array;
   ending?: JobEndingInit;
   ignoreMissingDependencies?: boolean;
   flow?: FlowInit;
@@ -2009,6 +2033,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
+  if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6553,6 +6578,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   idempotencyKeyEnd = 0;
   callbackUrlStart = 0;
   callbackUrlEnd = 0;
+  creatorStart = 0;
+  creatorEnd = 0;
   endingStart = 0;
   endingEnd = 0;
   hasEnding = false;
@@ -6642,6 +6669,8 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.idempotencyKeyEnd = 0;
     this.callbackUrlStart = 0;
     this.callbackUrlEnd = 0;
+    this.creatorStart = 0;
+    this.creatorEnd = 0;
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
@@ -7332,6 +7361,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
+        case 145: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.creatorEnd !== 0) this.hasUnknown = true;
+          this.creatorStart = pos;
+          this.creatorEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
@@ -7392,6 +7439,7 @@ export const LifecycleEnqueueItemTag = {
   delayMs: 976,
   idempotencyKey: 1050,
   callbackUrl: 1058,
+  creator: 1162,
   ending: 1066,
   ignoreMissingDependencies: 1096,
   flow: 1074,
@@ -7433,6 +7481,7 @@ export interface LifecycleEnqueueItemInit {
   delayMs?: number | bigint;
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
+  creator?: string | Uint8Array;
   ending?: JobEndingInit;
   ignoreMissingDependencies?: boolean;
   flow?: FlowInit;
@@ -7502,6 +7551,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
+  if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -621,6 +621,10 @@ export class PurgeCommandReader extends Reader {
   forgetBeforeMsLo = -0;
   forgetBeforeMsHi = -0;
   erase = false;
+  checkedDeletions = -0;
+  checkedDeletionsLo = -0;
+  checkedDeletionsHi = -0;
+  hasCheckedDeletions = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -637,6 +641,10 @@ export class PurgeCommandReader extends Reader {
     this.forgetBeforeMsLo = 0;
     this.forgetBeforeMsHi = 0;
     this.erase = false;
+    this.checkedDeletions = 0;
+    this.checkedDeletionsLo = 0;
+    this.checkedDeletionsHi = 0;
+    this.hasCheckedDeletions = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -726,6 +734,26 @@ export class PurgeCommandReader extends Reader {
           }
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.checkedDeletions = this.checkedDeletionsLo = short >> 2;
+            this.checkedDeletionsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.checkedDeletions = this.hi * 4294967296 + this.lo;
+            this.checkedDeletionsLo = this.lo;
+            this.checkedDeletionsHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasCheckedDeletions = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -740,6 +768,7 @@ export const PurgeCommandTag = {
   retention: 18,
   forgetBeforeMs: 24,
   erase: 32,
+  checkedDeletions: 40,
 } as const;
 
 /** What `encodePurgeCommand` writes. What is absent or zero is not written. */
@@ -748,6 +777,7 @@ export interface PurgeCommandInit {
   retention?: ServerRetentionInit;
   forgetBeforeMs?: number | bigint;
   erase?: boolean;
+  checkedDeletions?: number | bigint;
 }
 
 let retentionOfPurgeCommand = 0;
@@ -761,6 +791,7 @@ export function encodePurgeCommand(w: Writer, init: PurgeCommandInit): void {
   }
   if (init.forgetBeforeMs !== undefined && init.forgetBeforeMs != 0) putInt64OrBigInt(w, 24, init.forgetBeforeMs);
   if (init.erase !== undefined && init.erase) putBool(w, 32, init.erase);
+  if (init.checkedDeletions !== undefined) putInt64OrBigInt(w, 40, init.checkedDeletions);
 }
 
 /** Reads corvo.internal.v1.ServerRetention. */
