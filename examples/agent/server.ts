@@ -14,7 +14,8 @@ createServer(async (request, response) => {
   if (request.method !== "POST") return response.writeHead(200, { "Content-Type": "text/html" }).end(page);
   try {
     const { id } = await corvo.enqueue(answerTicket, { text: await text(request) });
-    const { token } = await corvo.createJobToken(id, { ttlMs: 3_600_000 });
+    // The customer may see this agent's questions, because they only name the refund.
+    const { token } = await corvo.createJobToken(id, { ttlMs: 3_600_000, questions: true });
     response.end(JSON.stringify({ id, outputUrl: `${corvoUrl}/api/v1/jobs/${id}/output?token=${token}` }));
   } catch (error) {
     console.error(error);

@@ -47,6 +47,31 @@ describe.each([oneShard, apart])("$name", (layout) => {
     expect(await allowedHeaders("enqueue")).toBeUndefined();
   });
 
+  test("a token reads questions only if it was created for that", async () => {
+    const job = await runningJob(app);
+    const steps = [{ name: "review", wait: { question: "Is this fraud?" } }];
+    await app.post("steps", { updates: [{ job_id: job.id, fence: job.fence, steps }] });
+    await job.write(["public"]);
+    const lines = async (options: object) =>
+      entriesIn((await read(browser, job, await job.token(options))).text).map(lineOf);
+    expect(await lines({ logs: true })).toEqual(["2 public"]);
+    expect(await lines({ questions: true })).toEqual(["1 Is this fraud?", "2 public"]);
+  });
+
+  test("tokens leave room for other signals and for the application's", async () => {
+    const job = await runningJob(app);
+    const send = async (sender: Rest, name: string) => (await sender.post("signals", { job_id: job.id, name })).status;
+    const accepted: number[] = [];
+    for (let i = 0; i < 21; i++) {
+      const holder = browser.with(as(await job.token({ signals: [`say-${i}`] })));
+      const statuses = await Promise.all(Array.from({ length: 21 }, () => send(holder, `say-${i}`)));
+      expect(statuses).toContain(429);
+      accepted.push(statuses.filter((status) => status === 200).length);
+    }
+    expect(accepted).toEqual([...Array(20).fill(20), 0]);
+    expect([await send(app, "say-0"), await send(app, "paid")]).toEqual([200, 200]);
+  });
+
   test("an admin's token allows nothing but its own job's output", async () => {
     const [job, other] = [await runningJob(browser.with(admin)), await runningJob(browser.with(admin))];
     const token = await job.token();

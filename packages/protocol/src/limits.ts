@@ -99,6 +99,10 @@ export const limits = {
   stepsMax: rules.StepUpdateRules.steps.maxItems,
   /** The maximum number of signals that a job keeps until it waits for them. */
   unreadSignalsMax: 1000,
+  /** A job token cannot send a signal while its job has this many unread signals of that name. */
+  tokenSignalsOfNameMax: 20,
+  /** A job token cannot send a signal while its job has this many unread signals in total. */
+  tokenSignalsMax: 400,
   /** The maximum total size of a job's steps and unread signals. One result or signal counts as at most 256 KiB. */
   stepsBytesMax: 8 * 1024 * 1024,
   /** The longest time that one step can sleep or wait. */

@@ -3,6 +3,8 @@
 // the token's creator with further restrictions, so the token loses any access that its creator loses.
 
 import { timingSafeEqual } from "node:crypto";
+import { create } from "@bufbuild/protobuf";
+import { type OutputEntry, OutputEntrySchema, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type BrowserTokens, RpcError } from "@corvo/transport";
 import { outputJobId } from "../util/event-source.js";
 import { credentialOf, headerOf } from "./credential.js";
@@ -103,6 +105,17 @@ function invalidToken(): RpcError {
 export function checkTokenJob(who: Principal | undefined, jobId: string): void {
   if (who?.token !== undefined && who.token.jobId !== jobId)
     throw forbidden(`This token is only valid for job ${who.token.jobId}. Create a token for the job that you need.`);
+}
+
+const publicKinds = [OutputKind.TEXT, OutputKind.DATA, OutputKind.PROGRESS, OutputKind.END];
+
+/** Returns what a token may read of an entry. A new kind or field stays hidden from tokens until it is listed here. */
+export function entryForToken({ logs, questions }: JobToken, entry: OutputEntry): OutputEntry | undefined {
+  const { seq, kind, at, attempt, step, text, dataJson, level, reset, state, holdId } = entry;
+  const mayRead =
+    publicKinds.includes(kind) || (logs && kind === OutputKind.LOG) || (questions && kind === OutputKind.QUESTION);
+  if (!mayRead) return undefined;
+  return create(OutputEntrySchema, { seq, kind, at, attempt, step, text, dataJson, level, reset, state, holdId });
 }
 
 function acceptsToken(url: string): boolean {

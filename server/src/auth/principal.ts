@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import type { BlockList } from "node:net";
 import { readQueueScope, scopeWithin } from "@corvo/protocol";
 import type { Call, ClientNames, RpcError } from "@corvo/transport";
@@ -31,6 +32,7 @@ export class Identity {
   edition = 0;
   /** Version of the custom roles from which it has its `grants`. */
   grantsVersion = -1;
+  private id: string | undefined;
   private known = new WeakMap<HttpAccess, boolean>();
 
   constructor(
@@ -41,6 +43,12 @@ export class Identity {
     /** The settings of single sign-on that gave it its roles. It ends when they change. */
     readonly ssoSettings?: object,
   ) {}
+
+  /** Identifies the key or user to other callers. Names cannot do that, because they are not unique. */
+  get callerId(): string {
+    this.id ??= `caller_${createHash("sha256").update(`${this.credential} ${this.keyHash}`).digest("hex").slice(0, 32)}`;
+    return this.id;
+  }
 
   setScope(queueScope: string): void {
     this.queueScope = queueScope;
@@ -65,6 +73,7 @@ export class Identity {
 export interface JobToken {
   readonly jobId: string;
   readonly logs: boolean;
+  readonly questions: boolean;
   readonly signals: readonly string[];
   readonly expiresAtMs: number;
 }
@@ -90,7 +99,8 @@ export class Principal {
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
-    this.client = clientOf(namespace, identity.name);
+    // Browsers must not use up the share of the application that created their tokens.
+    this.client = token ? `tokens:${namespace} ${keyHash}` : clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, token ? `token ${token.jobId}` : `${credential} ${keyHash}`];
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;

@@ -12,7 +12,7 @@ import { callIn } from "../../util/call-context.js";
 
 /**
  * Unread signals and steps share one size limit, and a job dies when its next step does not fit. With values of this
- * size, a browser's unread signals can take only about half of the limit.
+ * size, a browser's unread signals can take only about a fifth of the limit.
  */
 const valueBytesMax = 4096;
 
@@ -34,6 +34,7 @@ export const tokenSignals: Interceptor = (next) => (request) => {
       `A job token can send a value of at most ${valueBytesMax} bytes. Send a larger value from your server, with an API key.`,
       { field: "value_json" },
     );
+  message.fromToken = true;
   // A namespace shares its request IDs, so a browser could otherwise take one that the application is going to use.
   if (message.requestId !== "")
     message.requestId = createHash("sha256").update(`${message.jobId} ${message.requestId}`).digest("base64url");

@@ -40,6 +40,7 @@ export const authService = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       open: deps.guard.directory.open,
       protectedMode: deps.guard.directory.open && !deps.options.insecureOpen,
       serverAdmin: who.overAll,
+      callerId: identity.callerId,
       capabilities: deps.guard.accesses().map((access) => ({
         method: methodPath(access.method),
         rest: restBindings(access.method, restExtensions)

@@ -41,13 +41,13 @@ export const outputService = (deps: RpcDeps): Handlers<typeof OutputService> => 
       }
     },
 
-    async createJobToken({ jobId, ttlMs, logs, signals }, context) {
+    async createJobToken({ jobId, ttlMs, logs, questions, signals }, context) {
       const call = callOf(context);
       const who = principalOf(call)!;
       if (signals.length > 0 && !who.identity.may(signalAccess)) throw deps.guard.denyPart(call, signalAccess);
       if ((await findJob(deps, call, jobId)) === undefined) throw jobNotFound(jobId);
       deps.guard.checkUnchanged(call);
-      const wanted = { jobId, logs, signals, expiresAtMs: deps.nowMs() + (Number(ttlMs) || tokenMsDefault) };
+      const wanted = { jobId, logs, questions, signals, expiresAtMs: deps.nowMs() + (Number(ttlMs) || tokenMsDefault) };
       const { token, expiresAtMs } = deps.guard.jobTokens.create(who, wanted);
       if (token.length > tokenLengthMax)
         throw rejected("TOO_LARGE", "The token would be too long for a URL. Use fewer or shorter signal names.", {

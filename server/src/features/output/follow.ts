@@ -6,7 +6,7 @@ import type { FinalOutput, JobOutput, Reads } from "@corvo/engine";
 import { type OutputEntry, OutputEntrySchema, OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { parseJobId, timestamp } from "@corvo/protocol";
 import { type RpcError, rejected } from "@corvo/transport";
-import { checkTokenJob } from "../../auth/job-tokens.js";
+import { checkTokenJob, entryForToken } from "../../auth/job-tokens.js";
 import type { Principal } from "../../auth/principal.js";
 import { callerFrom } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
@@ -115,13 +115,15 @@ export class OutputReader {
 
   /** Returns the new entries that the caller may see, with a `gap` in the place of any that are missing. */
   private advance(entries: OutputEntry[]): OutputEntry[] {
+    const token = this.caller.principal?.token;
     const batch: OutputEntry[] = [];
     for (const entry of entries) {
       const seq = Number(entry.seq);
       if (seq <= this.after) continue;
       if (seq > this.after + 1)
         batch.push(create(OutputEntrySchema, { seq: entry.seq - 1n, kind: OutputKind.GAP, at: entry.at }));
-      if (entry.kind !== OutputKind.LOG || this.caller.principal?.token?.logs !== false) batch.push(entry);
+      const visible = token ? entryForToken(token, entry) : entry;
+      if (visible !== undefined) batch.push(visible);
       this.after = seq;
     }
     return batch;

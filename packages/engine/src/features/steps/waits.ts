@@ -96,7 +96,7 @@ export function signalJob(s: State, request: SignalJobRequest): { jobId: string;
   if (!hasRoom(known, countedSize(value.length))) return journalFull(s, row, "value_json");
   const refusal =
     newValueRefusal(s, row, "value_json", value.length) ??
-    (wait === undefined ? unreadRefusal(s, row, known) : undefined);
+    (wait === undefined ? unreadRefusal(s, row, known, request) : undefined);
   if (refusal !== undefined) return refusal;
   s.emitJobEvent(EventType.signalled, row);
   s.setEventData({ name });
@@ -135,11 +135,22 @@ function hasFinished(id: string, field: string): Refusal {
 }
 
 /** Returns why a job cannot keep another unread signal. A signal that completes a wait helps to free memory instead. */
-function unreadRefusal(s: State, row: number, run: Run | undefined): Refusal | undefined {
-  const count = run?.journal.signals ?? 0;
-  if (count < limits.unreadSignalsMax) return dataRefusal(s, row, "unread signals");
+function unreadRefusal(
+  s: State,
+  row: number,
+  run: Run | undefined,
+  { name, fromToken }: SignalJobRequest,
+): Refusal | undefined {
   const advice = "Send the signal again when the job has read some of them";
-  return tooMany(`Job "${s.jobId(row)}" has ${count} unread signals`, limits.unreadSignalsMax, "name", advice);
+  const check = (count: number, max: number, which = "") =>
+    count < max ? undefined : tooMany(`Job "${s.jobId(row)}" has ${count} unread signals${which}`, max, "name", advice);
+  // Job tokens have lower limits, so that a browser leaves room for other signals and for the application.
+  const ofName = run && fromToken ? signalTable.findAll(s, run.journal.namespace, keyOf(run, name)).length : 0;
+  return (
+    check(ofName, limits.tokenSignalsOfNameMax, ` named ${quoted(name)}`) ??
+    check(run?.journal.signals ?? 0, fromToken ? limits.tokenSignalsMax : limits.unreadSignalsMax) ??
+    dataRefusal(s, row, "unread signals")
+  );
 }
 
 export function journalFull(s: State, row: number, field: string): Refusal {
