@@ -106,3 +106,13 @@ it("an expired or disabled key is not a guess", async () => {
   }
   expect((await server.rest.get("queues", admin)).status).toBe(200);
 });
+
+it("generated keys neither cause a block nor suffer from one", async () => {
+  const { rest } = await serve({ ...withoutSearch, "admin-password": password });
+  const status = async (key: string) => (await rest.get("queues", { "x-api-key": key })).status;
+  const { api_key } = (await rest.post("auth/keys", { name: "app", role: "app" }, { "x-api-key": password })).json;
+  for (let i = 0; i < 22; i++) await status(`corvo_${String(i).padStart(43, "x")}`);
+  expect(await status(password)).toBe(200);
+  for (let i = 0; i < 22; i++) await status(`guess ${i}`);
+  expect([await status(password), await status(api_key)]).toEqual([429, 200]);
+});

@@ -156,10 +156,6 @@ export class Guard {
   ): Principal | undefined | Promise<Principal | undefined> {
     const access = this.rules.get(path) ?? httpAccess(path === eventsRoute ? path : bulkProgressRoute)!;
     if (access.caller === Caller.anybody) return this.anonymous;
-    const credential = credentialOf(header);
-    // The key may be too new for this node, and must not count against its client.
-    if (generatedKeyPattern.test(credential) && this.directory.identify(credential) instanceof RpcError)
-      return undefined;
     const admitted = (who: Principal | RpcError): Principal | undefined => {
       if (who instanceof RpcError || denied(who, access) !== undefined) return undefined;
       const isUnknown =
@@ -284,12 +280,14 @@ export class Guard {
 
   /** Returns the identity of a credential, or why the caller may not use it. */
   check(credential: string, header: (name: string) => string | undefined, peer: string): Identity | RpcError {
+    // Nobody can guess a generated key. Blocking such keys would only lock out those who share a guesser's address.
     const isBlocked = this.blocked(header, peer);
-    if (isBlocked !== undefined) return isBlocked;
+    if (isBlocked !== undefined && !generatedKeyPattern.test(credential)) return isBlocked;
     const identity = this.directory.identify(credential);
     if (identity instanceof RpcError) {
       // An expired key is no attempt to guess, and many workers may use the same one.
-      if (credential !== "" && !this.directory.isKey(credential)) this.noteWrong(credential, header, peer);
+      if (credential !== "" && !generatedKeyPattern.test(credential) && !this.directory.isKey(credential))
+        this.noteWrong(credential, header, peer);
       return identity;
     }
     return (identity.credential === "none" && this.options.protectedMode?.refusal(header, peer)) || identity;

@@ -29,7 +29,7 @@ class Client {
 
 /**
  * Blocks clients that guess credentials. A blocked client is rejected even with the correct credential; otherwise it
- * could continue to guess. Each block ends, and the next one is longer.
+ * could continue to guess. Each block ends, and the next one is longer. `Guard.check` exempts generated keys.
  */
 export class WrongCredentials {
   private readonly clients = new Map<string, Client>();
