@@ -225,6 +225,13 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
+    command: "webhook callback-secret, set-callback-secret",
+    cases: [
+      { line: "webhook set-callback-secret whsec_c2VjcmV0", out: "Callback secret replaced\n" },
+      { line: "webhook callback-secret", out: /^whsec_\S+\n$/ },
+    ],
+  },
+  {
     command: "subscription create, list, renew, delete",
     cases: [
       {

@@ -43,4 +43,22 @@ export const deliveryRows: readonly Row[] = [
       },
     ],
   },
+  {
+    method: "POST",
+    path: "/webhooks/callback-secret/set",
+    cases: [{ what: "a new secret", body: { secret: "s3cret" }, status: 200, answers: { status: "ok" } }],
+  },
+  {
+    method: "POST",
+    path: "/webhooks/callback-secret/reveal",
+    cases: [
+      {
+        what: "the secret that was set",
+        given: ({ rest }) => rest.post("webhooks/callback-secret/set", { secret: "s3cret" }).then(() => ({})),
+        body: {},
+        status: 200,
+        answers: { secret: "s3cret" },
+      },
+    ],
+  },
 ];

@@ -130,6 +130,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   QuietWorker: knownWorker,
   StopWorker: knownWorker,
   ResumeWorker: knownWorker,
+  SetCallbackSecret: () => ({ secret: "s" }),
   TestWebhook: () => made("webhooks", { url: "http://127.0.0.1:9/", id: "hook" }).then(() => ({ id: "hook" })),
   RenewSubscription: async () => ({ id: (await made("subscriptions", { url: "http://127.0.0.1:9/" })).id }),
   PutSchedule: () => ({ name: fresh(), cron: "0 3 * * *", job: { queue: "q" } }),

@@ -5,6 +5,7 @@ import { WebhookClient } from "../src/features/webhooks/client.js";
 import { backoffMs } from "../src/features/webhooks/deliverer.js";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
+import type { Rest } from "./rest.js";
 
 const timeoutMs = 2000;
 let server: TestServer;
@@ -428,4 +429,42 @@ describe("where deliveries may go", () => {
     expect([backoffMs(2, 0), backoffMs(2, 0.999)]).toEqual([600, expect.closeTo(1000, -1)]);
     expect(backoffMs(100, 0.5)).toBe(300_000);
   });
+});
+
+it.each(["1", "2"])("signs every callback with its namespace's secret (%s shards)", async (shards) => {
+  const flags = { "read-view": "false", "webhook-allow-private": "true", "raft-shards": shards };
+  const first = await serve(flags);
+  const to = await receiver();
+  const reveal = async (rest: Rest) =>
+    (await rest.post("webhooks/callback-secret/reveal", { request_id: "same" })).json.secret;
+  /** Finishes a job, and returns the secret after it has verified the job's callback with it. */
+  async function verifiedSecret(rest: Rest): Promise<string> {
+    const before = to.received.length;
+    await rest.post(`jobs/${await rest.add("signed", { callback_url: to.url })}/cancel`);
+    const { headers, body } = (await to.until((all) => all.length > before))[before];
+    expect(headers).toHaveProperty("webhook-signature");
+    const secret = await reveal(rest);
+    expect(headers["x-corvo-signature"]).toBe(`sha256=${createHmac("sha256", secret).update(body).digest("hex")}`);
+    return secret;
+  }
+  const { rest } = first;
+  await hook(to, { id: "callbacks", secret: "unrelated", events: ["dead"] }, first);
+  const ofDefault = await verifiedSecret(rest);
+  expect((await rest.get("webhooks")).json).toMatchObject([
+    { id: "callbacks" },
+    { id: "corvo-callbacks", has_secret: true },
+  ]);
+  expect((await rest.post("webhooks", { id: "corvo-callbacks", url: to.url })).json.field).toBe("id");
+  await rest.delete("webhooks/corvo-callbacks");
+  expect(await verifiedSecret(rest)).toBe(ofDefault);
+
+  const [acme, umbrella] = ["acme", "umbrella"].map((name) => rest.with({ "X-Corvo-Namespace": name }));
+  const ofAcme = await reveal(acme);
+  expect(await verifiedSecret(acme)).toBe(ofAcme);
+  expect(new Set([ofDefault, ofAcme, await verifiedSecret(umbrella)]).size).toBe(3);
+  expect((await acme.post("webhooks/callback-secret/set", { secret: "" })).status).toBe(400);
+  await acme.post("webhooks/callback-secret/set", { secret: "rotated" });
+  expect(await verifiedSecret(acme)).toBe("rotated");
+  await first.stop();
+  expect(await reveal((await serve(flags, first.dir)).rest)).toBe(ofDefault);
 });

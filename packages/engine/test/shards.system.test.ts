@@ -409,7 +409,7 @@ describe("splitting one shard into several", () => {
     const [first, second] = parts;
     expect(run(second, remembered)).toEqual(response);
     expect(second.apply(enqueue({ queue: "other" }, acme)).refusal?.reason).toBe("QUEUE_FULL");
-    const callbacks = second.engine.webhooks().find(({ id }) => id === "callbacks-acme")!;
+    const callbacks = second.engine.webhooks().find(({ id }) => id === "corvo-callbacks-acme")!;
     const [{ place }] = second.engine.webhookDeliveries(callbacks.serial, false, 1);
     expect(second.engine.readEnded(second.archive.placed.get(`${place?.segment}:${place?.offset}`)!)?.id).toBe(jobId);
     run(first, policy({ name: "later" }, confinedAdmin));

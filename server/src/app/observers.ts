@@ -1,11 +1,16 @@
 // Starts everything that follows the applied log entries: metrics, traces, webhook deliveries and notifications of
 // subscribers.
-import { Verb } from "@corvo/protocol";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { isOther } from "@corvo/engine";
+import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { isRefusal, Verb } from "@corvo/protocol";
+import { internalCommand } from "@corvo/replica";
 import { taskCallback } from "../codeq/callbacks.js";
 import type { CodeqDeps } from "../codeq/deps.js";
 import { ReadyNotifier } from "../features/subscriptions/notifier.js";
 import { WebhookDeliverer } from "../features/webhooks/deliverer.js";
 import { WebhookSender } from "../features/webhooks/sender.js";
+import { newSecret } from "../features/webhooks/sign.js";
 import { clusterMetrics, shardMetrics } from "../monitoring/metrics/cluster-metrics.js";
 import { eventMetrics } from "../monitoring/metrics/event-metrics.js";
 import { flowMetrics } from "../monitoring/metrics/flow-metrics.js";
@@ -89,6 +94,13 @@ function deliverWebhooks(deps: CodeqDeps, client: WebhookSender): WebhookDeliver
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
     callback: (event) => taskCallback(deps, event),
+    async ensureCallbackSecret(namespace) {
+      const { input, output } = WebhookService.method.revealCallbackSecret;
+      const body = toBinary(input, create(input, { initialSecret: newSecret() }));
+      const command = internalCommand(Verb.REVEAL_CALLBACK_SECRET, body);
+      const outcome = await replica.call({ ...command, namespace: isOther(namespace) ? namespace : "" });
+      return isRefusal(outcome) ? "" : fromBinary(output, outcome).secret;
+    },
     clock,
     nowMs,
     random: Math.random,

@@ -13,7 +13,7 @@ const listWebhooks = rpcCommand("listWebhooks", {
     empty: "No webhooks",
     columns: [
       { title: "ID", value: (hook) => hook.id },
-      { title: "URL", value: (hook) => hook.url, cut: true },
+      { title: "URL", value: (hook) => hook.url || "(callbacks of jobs)", cut: true },
       { title: "EVENTS", value: (hook) => hook.events.join(",") },
       { title: "QUEUES", value: (hook) => hook.queues?.join(",") ?? "*", wide: true },
       { title: "NAMESPACE", value: (hook) => hook.namespace ?? "*", wide: true },

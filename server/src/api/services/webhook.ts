@@ -1,7 +1,6 @@
 // Manages webhooks and their deliveries. Every shard has a copy of a server-wide webhook and delivers its own events,
 // so these methods combine the copies.
 
-import { randomBytes } from "node:crypto";
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
 import {
@@ -20,7 +19,7 @@ import { type Call, RpcError, rejected } from "@corvo/transport";
 import { mayKnowQueue } from "../../auth/names.js";
 import { principalOf } from "../../auth/principal.js";
 import { forbidden } from "../../auth/refusals.js";
-import { plainQueue } from "../../features/webhooks/sign.js";
+import { newSecret, plainQueue } from "../../features/webhooks/sign.js";
 import { commands, validated } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
@@ -69,6 +68,9 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       assertMayChange(deps, callOf(context), request.id);
       return changes.testWebhook(request, context);
     },
+    // A retry has another random secret, so the engine would reject its request ID as reused.
+    revealCallbackSecret: (request, context) =>
+      changes.revealCallbackSecret({ ...request, initialSecret: newSecret(), requestId: "" }, context),
     listWebhookDeliveries({ id, state, limit }, context) {
       const hook = webhookOf(deps, callOf(context), id);
       const who = principalOf(callOf(context));
@@ -126,7 +128,7 @@ function webhookMessage(hook: WebhookRecord): Webhook {
   const { secret, lastStatus, lastMs, ...shown } = hook;
   return toMessage(WebhookSchema, {
     ...shown,
-    hasSecret: secret !== "",
+    hasSecret: secret !== "" || hook.url === "",
     lastStatusCode: lastStatus,
     lastDeliveryMs: lastMs,
   });
@@ -190,6 +192,5 @@ function generateSecret({ guard }: ServiceDeps, call: Call, request: SetWebhookR
     request.requestId,
     request.url,
   ];
-  const bytes = request.requestId === "" ? randomBytes(24) : guard.signing.derive(JSON.stringify(source));
-  return `whsec_${bytes.toString("base64", 0, 24)}`;
+  return request.requestId === "" ? newSecret() : newSecret(guard.signing.derive(JSON.stringify(source)));
 }

@@ -26,6 +26,7 @@ function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) =>
     engine: engine as unknown as Engine,
     serving: () => true,
     propose: () => {},
+    ensureCallbackSecret: async () => "secret",
     post,
     nowMs: () => 0,
     random: () => 0,

@@ -5,7 +5,7 @@ import { type Clock, ConditionWaits } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 import type { Log } from "../../util/log.js";
 import type { PostResult } from "./client.js";
-import { bodyOf, headersOf } from "./sign.js";
+import { bodyOf, headersOf, signatureHeaders } from "./sign.js";
 
 /** A delivery that is ready to be sent. */
 export interface Message {
@@ -32,6 +32,8 @@ export interface DelivererOptions {
    * so many milliseconds.
    */
   callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
+  /** Gives a namespace its callback secret unless it has one, and returns it. It is empty if it cannot be stored now. */
+  ensureCallbackSecret: (namespace: string) => Promise<string>;
   clock: Clock;
   /** The time that is written into deliveries and their outcomes. */
   nowMs: () => number;
@@ -271,12 +273,17 @@ export class WebhookDeliverer {
     let message = this.usual(hook, event);
     let result: PostResult;
     try {
-      const own = event.url === "" ? undefined : await this.o.callback?.(event);
+      const isCallback = event.url !== "";
+      const secret = isCallback && hook.secret === "" ? await this.o.ensureCallbackSecret(hook.namespace) : hook.secret;
+      if (this.stopped) return;
+      if (isCallback && secret === "") return this.again(receiver, line, 1000);
+      const own = isCallback ? await this.o.callback?.(event) : undefined;
       if (this.stopped) return;
       if (typeof own === "number") return this.again(receiver, line, own);
       message = own ?? message;
       this.counters.attempts++;
-      result = await this.o.post(message.url, message.headers, message.body);
+      const signature = signatureHeaders(secret, event.eventId, message.body, nowMs());
+      result = await this.o.post(message.url, { ...message.headers, ...signature }, message.body);
     } catch (cause) {
       result = { status: 0, error: (cause as Error).message };
     }
@@ -309,12 +316,10 @@ export class WebhookDeliverer {
 
   /** An event as webhooks receive it. */
   private usual(hook: WebhookRecord, event: WebhookDeliveryRecord): Message {
-    const nowMs = this.o.nowMs();
-    const body = bodyOf(hook, event, nowMs);
     return {
       url: event.url === "" ? hook.url : event.url,
-      headers: headersOf(hook, event, body, nowMs),
-      body,
+      headers: headersOf(hook, event),
+      body: bodyOf(hook, event, this.o.nowMs()),
       attemptsMax: hook.retryLimit,
       retryMs: (attempts) => backoffMs(attempts, this.o.random()),
     };

@@ -1,15 +1,9 @@
-import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
 import { expect, test } from "vitest";
-import { headersOf } from "./sign.js";
+import { signatureHeaders } from "./sign.js";
 
 const body = Buffer.from('{"test": 2432232314}');
 const signed = (secret: string): Record<string, string> =>
-  headersOf(
-    { id: "wh_1", secret, namespace: "" } as WebhookRecord,
-    { eventId: "msg_p5jXN8AQM9LWM0D4loKWxJek", type: "completed" } as WebhookDeliveryRecord,
-    body,
-    1614265330_999,
-  );
+  signatureHeaders(secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", body, 1614265330_999);
 
 test("a secret that the server made signs as the libraries of Standard Webhooks check: their example", () => {
   expect(signed("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")).toMatchObject({

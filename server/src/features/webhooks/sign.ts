@@ -1,4 +1,4 @@
-import { createHmac } from "node:crypto";
+import { createHmac, randomBytes } from "node:crypto";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
 import { revealsOthers } from "../events/budget-data.js";
 import { oneLine } from "../events/encode.js";
@@ -33,23 +33,14 @@ export function plainQueue({ namespace }: Pick<WebhookRecord, "namespace">, queu
   return namespace !== "" && queue.startsWith(prefix) ? queue.slice(prefix.length) : queue;
 }
 
-/**
- * Headers of a delivery: those of Corvo and, with a secret, those of Standard Webhooks, whose signature includes the
- * time and prevents replays.
- */
-export function headersOf(
-  hook: WebhookRecord,
-  event: WebhookDeliveryRecord,
-  body: Buffer,
-  nowMs: number,
-): Record<string, string> {
+/** Returns the headers of a delivery in Corvo's format, apart from its `signatureHeaders`. */
+export function headersOf(hook: WebhookRecord, event: WebhookDeliveryRecord): Record<string, string> {
   return {
     "Content-Type": "application/json",
     "User-Agent": "Corvo-Webhooks",
     "X-Corvo-Webhook-ID": headerText(hook.id),
     "X-Corvo-Webhook-Event": event.type,
     "X-Corvo-Event-ID": event.eventId,
-    ...signatureHeaders(hook.secret, event.eventId, body, nowMs),
   };
 }
 
@@ -62,6 +53,10 @@ export function signatureHeaders(secret: string, id: string, body: Buffer, nowMs
   headers["webhook-signature"] =
     `v1,${createHmac("sha256", standardKey(secret)).update(`${id}.${seconds}.`).update(body).digest("base64")}`;
   return headers;
+}
+
+export function newSecret(bytes: Buffer = randomBytes(24)): string {
+  return `whsec_${bytes.toString("base64", 0, 24)}`;
 }
 
 /** Standard Webhooks: the text after `whsec_` is the key in base64. Any other secret is used unchanged. */

@@ -18,3 +18,4 @@ export const remove = (id: string) =>
 /** Sends events again that were given up: these, or all. */
 export const redeliver = (id: string, eventIds: readonly string[] = []) =>
   call(method.redeliverWebhook, { id, eventIds: [...eventIds] }, corvo("webhook", "redeliver", id, ...eventIds));
+export const revealCallbackSecret = () => call(method.revealCallbackSecret, {}, corvo("webhook", "callback-secret"));

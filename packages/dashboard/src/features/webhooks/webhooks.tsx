@@ -17,17 +17,26 @@ import { Link } from "../../router/link.js";
 import { useQueryParameter, withQuery } from "../../router/location.js";
 import { count } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
+import { CallbackSecretDialog } from "./callback-secret-dialog.js";
 import * as calls from "./calls.js";
 import { Deliveries } from "./deliveries.js";
 import { WebhookDialog } from "./webhook-dialog.js";
 
-const { listWebhooks, setWebhook } = WebhookService.method;
+const { listWebhooks, revealCallbackSecret, setWebhook, testWebhook } = WebhookService.method;
 
 export default function WebhooksPage() {
   const webhooks = useLive(listWebhooks, {}, { everyMs: 5000 });
   const [edited, setEdited] = useState<Webhook | "new">();
   const [toDelete, setToDelete] = useState<Webhook>();
+  const [secret, setSecret] = useState("");
   const act = useAct();
+  const reveal = () =>
+    act(calls.revealCallbackSecret(), {
+      done: (response) => {
+        setSecret(response.secret);
+        return "Callback secret revealed";
+      },
+    });
   const all = webhooks.data?.webhooks;
   const [chosen] = useQueryParameter("id");
   const current = all?.find(({ id }) => id === chosen) ?? all?.[0];
@@ -48,6 +57,9 @@ export default function WebhooksPage() {
           )
         }
       >
+        <ActionButton method={revealCallbackSecret} onClick={() => void reveal()}>
+          Callback secret
+        </ActionButton>
         <ActionButton method={setWebhook} icon="plus" onClick={() => setEdited("new")}>
           Add webhook
         </ActionButton>
@@ -88,6 +100,7 @@ export default function WebhooksPage() {
         }
       </Loaded>
       {edited && <WebhookDialog webhook={edited === "new" ? undefined : edited} onClose={() => setEdited(undefined)} />}
+      {secret && <CallbackSecretDialog current={secret} onClose={() => setSecret("")} />}
       {toDelete && (
         <Dialog
           title="Delete this webhook"
@@ -98,7 +111,7 @@ export default function WebhooksPage() {
           onAct={() => act(calls.remove(toDelete.id), { done: "Webhook deleted" })}
         >
           <p>
-            {toDelete.url} will stop receiving events, and{" "}
+            {toDelete.url ? `${toDelete.url} will stop receiving events` : "New callbacks will still be sent"}, and{" "}
             {count(toDelete.pending + toDelete.dead, "undelivered event")} will be discarded.
           </p>
         </Dialog>
@@ -114,7 +127,7 @@ const columns: Column<Webhook>[] = [
     className: "name",
     cell: ({ id, url }) => (
       <Link to={withQuery("webhooks", { id })} title={url}>
-        {url}
+        {url || "Callbacks of jobs"}
       </Link>
     ),
   },
@@ -165,7 +178,16 @@ function Actions({ webhook: { id, url, dead, namespace }, onEdit, onDelete }: Ac
     { label: "Edit", icon: "edit", method: setWebhook, act: onEdit },
     { label: "Delete", icon: "trash", call: calls.remove(id), act: onDelete },
   ];
+  // The built-in webhook for callbacks has no URL to test, and no settings.
+  const offered = items.filter(
+    (item) => url !== "" || (item.method !== setWebhook && item.call?.method !== testWebhook),
+  );
   return (
-    <Menu kind="quiet" icon="more" label={`Actions for ${url}`} items={items.map((item) => ({ ...item, needs }))} />
+    <Menu
+      kind="quiet"
+      icon="more"
+      label={`Actions for ${url || "callbacks"}`}
+      items={offered.map((item) => ({ ...item, needs }))}
+    />
   );
 }

@@ -1,6 +1,6 @@
 // Webhooks, and the `callback_url` of jobs. The engine stores what must be delivered and what became of it, and the
 // server makes the HTTP requests. The callbacks of a namespace belong to a webhook without events, so that they are
-// delivered, counted and listed like events.
+// delivered, counted and listed like events. Their secret belongs to the namespace, and so outlasts that webhook.
 
 import type { ServerSetting } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { WebhookDeliveryTextTag, WebhookTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
@@ -31,8 +31,9 @@ import { command, defineFeature, internalCommand, jobFlag } from "../../core/fea
 import { findOldest, quotaExceeded } from "../../core/quotas.js";
 import { findAnywhere, fullNameRefusal, fullQueueName } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { defineTable } from "../../core/table.js";
 import type { ArchivePlace } from "../../core/tables/archive.js";
-import { decode, encode, replaceField, textOf } from "../../core/tables/bytes.js";
+import { decode, encode, encodeUtf8, replaceField, textOf } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { ensure } from "../../core/tables/invariant.js";
@@ -68,13 +69,17 @@ const { method } = WebhookService;
 const hasCallback = jobFlag(10);
 /** A webhook keeps this many dead letters. The oldest are removed. */
 const deadLettersMax = 1000;
+/** The IDs of the built-in webhooks for callbacks start with this text. */
+const callbacksId = "corvo-callbacks";
+/** A namespace has at most one row, whose key is `callbacksId` and whose value is the secret. */
+const callbackSecrets = defineTable({ kind: 61, owner: "namespace", administrative: true });
 const request = new EnqueueRequestReader();
 
 export type WebhookRecord = ReturnType<typeof readWebhook>;
 export type WebhookDeliveryRecord = ReturnType<typeof readDelivery>;
 
 export const webhooks = defineFeature({
-  tables: [webhookTable, deliveryTable],
+  tables: [webhookTable, deliveryTable, callbackSecrets],
   jobOptions: [EnqueueRequestSchema.field.callbackUrl],
   jobFlags: [hasCallback],
   commands: [
@@ -88,7 +93,7 @@ export const webhooks = defineFeature({
     }),
     command(method.redeliverWebhook, redeliver),
     command(method.testWebhook, (s, { id }) => {
-      const webhook = namedWebhook(s, id);
+      const webhook = builtInRefusal(id) ?? namedWebhook(s, id);
       if (isRefusal(webhook)) return webhook;
       if (webhook.pending >= webhookPendingMax)
         return refuse(
@@ -101,6 +106,14 @@ export const webhooks = defineFeature({
         status: "ok",
         eventId: addDelivery(s, webhook, { seq, type: "webhook_test", atMs: s.logTimeMs, actor }).key,
       };
+    }),
+    command(method.revealCallbackSecret, (s, { initialSecret }) => {
+      if (callbackSecret(s, s.tenant.namespace) === "") setCallbackSecret(s, initialSecret);
+      return { secret: callbackSecret(s, s.tenant.namespace) };
+    }),
+    command(method.setCallbackSecret, (s, { secret }) => {
+      setCallbackSecret(s, secret);
+      return { status: "ok" };
     }),
     internalCommand(Verb.WEBHOOK_DELIVERED, WebhookDeliveredCommandSchema, (s, { outcomes }) => {
       for (const outcome of outcomes) recordOutcome(s, outcome);
@@ -218,10 +231,30 @@ function namedWebhook(s: State, id: string): WebhookRow | Refusal {
     : refuse("NOT_FOUND", `webhook "${id}" not found`);
 }
 
+function builtInRefusal(id: string): Refusal | undefined {
+  if (!id.startsWith(callbacksId)) return undefined;
+  const message = `IDs that start with "${callbacksId}" are reserved for the callbacks of jobs. Use another ID, or run "corvo webhook set-callback-secret" to change their secret.`;
+  return refuse("INVALID_VALUE", message, { field: "id" });
+}
+
+/** Returns an empty string until the server has generated the secret, which it does before it sends the first callback. */
+function callbackSecret(s: State, namespace: number): string {
+  const row = callbackSecrets.find(s, namespace, callbacksId);
+  return row === undefined ? "" : textOf(row.bytes);
+}
+
+function setCallbackSecret(s: State, secret: string): void {
+  callbackSecrets.find(s, s.tenant.namespace, callbacksId)?.remove();
+  callbackSecrets.add(s, s.tenant.namespace, callbacksId, encodeUtf8(secret));
+  outbox(s).version++;
+}
+
 /** Creates or changes a webhook. Its pending deliveries stay. */
 function setWebhook(s: State, given: SetWebhookRequest) {
   const { id, url } = given;
   if (url === "") return refuse("REQUIRED", "url is required", { field: "url" });
+  const reserved = builtInRefusal(id);
+  if (reserved !== undefined) return reserved;
   const caller = tenantName(s, s.tenant);
   const named = namedWebhook(s, id);
   // All namespaces share the IDs, but must not learn which ones the others use. So only `default` may choose a new ID.
@@ -327,7 +360,7 @@ function recordOutcome(s: State, outcome: WebhookOutcome): void {
 function addCallback(s: State, row: number, state: FinishedState, { segment, offset }: ArchivePlace): void {
   const { jobs, events } = s;
   const queue = s.queueOfJob(row);
-  const id = queue.namespace === 0 ? "callbacks" : `callbacks-${s.namespaceNames[queue.namespace]}`;
+  const id = queue.namespace === 0 ? callbacksId : `${callbacksId}-${s.namespaceNames[queue.namespace]}`;
   let webhook = webhookTable.find(s, queue.namespace, id);
   if (webhook === undefined) {
     webhook = webhookTable.add(s, queue.namespace, id, { retryLimit: 5, createdMs: BigInt(s.logTimeMs) });
@@ -352,7 +385,7 @@ function addCallback(s: State, row: number, state: FinishedState, { segment, off
   Object.assign(delivery, { segment, offset });
 }
 
-/** An empty `namespace` means all namespaces, and an empty `secret` means that deliveries are not signed. */
+/** An empty `namespace` means all namespaces, and an empty `url` means that the webhook sends callbacks. */
 function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
   const { url, events, queues, secret, retryLimit, createdMs, lastError } = webhook.load();
   const { serial, key: id, enabled, lastStatus, lastMs, delivered, pending, dead, dropped } = webhook;
@@ -362,7 +395,7 @@ function readWebhook(s: State, tenant: Tenant, webhook: WebhookRow) {
       id,
       url,
       events,
-      secret,
+      secret: url === "" ? callbackSecret(s, webhook.namespace) : secret,
       enabled,
       retryLimit,
       lastStatus,

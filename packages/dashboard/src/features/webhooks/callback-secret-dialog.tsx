@@ -1,0 +1,34 @@
+// The dialog that shows and replaces the secret with which Corvo signs the callbacks of jobs.
+import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { useState } from "react";
+import { call } from "../../api/call.js";
+import { corvo } from "../../api/shell.js";
+import { useAct } from "../../components/act.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+
+export function CallbackSecretDialog({ current, onClose }: { current: string; onClose(): void }) {
+  const act = useAct();
+  const [text, setText] = useState("");
+  const secret = text.trim();
+  const set = call(
+    WebhookService.method.setCallbackSecret,
+    { secret },
+    corvo("webhook", "set-callback-secret", secret || "SECRET"),
+  );
+  return (
+    <Dialog
+      title="Callback secret"
+      action="Replace secret"
+      blocked={secret === "" ? "Enter a new secret" : undefined}
+      call={set}
+      onAct={() => act(set, { done: "Callback secret replaced" })}
+      onClose={onClose}
+    >
+      <p>Corvo signs the callbacks of this namespace's jobs with this secret.</p>
+      <pre className="secret">{current}</pre>
+      <p>Before you replace it, make sure that your endpoint accepts the new secret.</p>
+      <TextField label="New secret" value={text} onText={setText} />
+    </Dialog>
+  );
+}
