@@ -27,6 +27,7 @@ const overrides = {
   callback_url: `https://${closedPort}/`,
   oidc_issuer_url: `https://${closedPort}/`,
   min_index: 1,
+  creator: "", // No schema can say that this must be the caller's own ID.
 };
 
 /** No schema can say that a search's cursor must come from an earlier response, or how many shards a server has. */

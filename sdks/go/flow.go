@@ -141,6 +141,7 @@ func finishFlow(job *corvov1.EnqueueRequest) error {
 		{"unique_key", job.UniqueKey != ""}, {"depends_on", len(job.DependsOn) > 0}, {"batch_id", job.BatchId != ""},
 		{"chain", job.Chain != nil}, {"agent", job.Agent != nil}, {"scheduled_at", job.ScheduledAt != nil},
 		{"callback_url", job.CallbackUrl != ""},
+		{"creator", job.Creator != ""},
 	} {
 		if option.isSet {
 			return invalid(option.field, fmt.Sprintf("cannot be combined with the sequence mode %s; remove it, or use the mode append", mode))

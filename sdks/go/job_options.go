@@ -179,6 +179,14 @@ func WithCallbackURL(url string) EnqueueOption {
 	})
 }
 
+// WithCreator records you as the job's creator. The server accepts only your own [Identity.CallerID]. Default: none.
+func WithCreator(callerID string) EnqueueOption {
+	return jobOption(func(job *corvov1.EnqueueRequest) error {
+		job.Creator = callerID
+		return atMost("creator", callerID, 64)
+	})
+}
+
 // WithExpireAfter makes the job dead if no worker has fetched it within this time, which can be up to 366 days. The
 // time starts after [WithDelay] or [WithScheduledAt]. By default, the job never expires.
 func WithExpireAfter(d time.Duration) EnqueueOption {

@@ -65,3 +65,37 @@ it("tells since when the leader leads, how long commits take, and when the last 
   expect(Date.parse(after.backup_at)).toBeGreaterThan(server.clock.nowMs() - 60_000);
   expect(Date.parse(after.nodes[0].snapshot_at)).toBeGreaterThan(server.clock.nowMs() - 60_000);
 });
+
+it("records a job's creator only if it is the sender, however the job is enqueued", async () => {
+  const { rest } = server;
+  const own = (await rest.get("auth/whoami")).json.caller_id;
+  const parent = await rest.add("created", { creator: own });
+  const { fence } = await rest.take("created");
+  for (const creator of ["caller_other", own]) {
+    const job = { queue: "created", creator };
+    const steps = [{ name: "child", call: { job } }];
+    const frame = async function* () {
+      yield { requestId: 1n, enqueues: [job] };
+    };
+    const { value } = await server.rpc.worker.streamLifecycle(frame())[Symbol.asyncIterator]().next();
+    const responses = [
+      await rest.post("enqueue/batch", { jobs: [job] }),
+      await rest.post("steps", { updates: [{ job_id: parent, fence, steps }] }),
+      await rest.call("PUT", "schedules/created", { cron: "@yearly", job }),
+    ];
+    for (const text of [...responses.map((one) => one.text), value.enqueueErrors[0]?.message ?? ""])
+      expect(text.includes("must be your own ID"), text).toBe(creator !== own);
+  }
+  await rest.post(`ack/${parent}`, { fence });
+  expect(await rest.job(parent)).toMatchObject({ state: "completed", creator: own });
+});
+
+it.each(["ack", "step"] as const)("returns the worker's hold reason to a retried %s", async (method) => {
+  const jobId = await server.rest.add(method, { agent: {} });
+  const fence = BigInt((await server.rest.take(method)).fence);
+  const send = () =>
+    server.rpc.worker[method]({ jobId, fence, agentStatus: "hold", holdReason: "May I?", requestId: method });
+  const first = await send();
+  expect(first.holdReason).toBe("May I?");
+  expect(await send()).toEqual(first);
+});

@@ -137,6 +137,15 @@ test("tasks ask only callers who may approve, and belong to the key that created
   const [id, appsId] = [await startTaskWithQuestion(operator), await startTaskWithQuestion(app)];
   for (const foreign of [appsId, await rest.add("other"), "job_0", "../queues"])
     await expect(operator.cancel(foreign)).rejects.toMatchObject({ code: -32602 });
+  // Neither a copy of the task's tags nor a key with the same name makes a job the operator's task.
+  const { tags, creator } = await rest.job(id);
+  const { api_key } = (await rest.post("auth/keys", { name: "operator", role: "worker" })).json;
+  const forger = server.rest.with({ "X-API-Key": api_key });
+  for (const more of [{}, { creator: (await forger.get("auth/whoami")).json.caller_id }])
+    await expect(operator.get(await forger.add("research", { tags, delay: "1h", ...more }))).rejects.toMatchObject({
+      code: -32602,
+    });
+  expect((await forger.post("enqueue", { queue: "research", tags, creator })).json.field).toBe("creator");
   expect(await app.get(appsId)).toMatchObject({ status: "working", statusMessage: expect.stringContaining("review") });
   await app.cancel(appsId);
   expect((await app.get(appsId)).status).toBe("cancelled");
@@ -162,7 +171,7 @@ test("tasks ask only callers who may approve, and belong to the key that created
   expect(await operator.get(id)).toMatchObject({ status: "completed", result: { isError: true } });
 });
 
-test("HTTP rejects web pages and missing keys, and never exposes a server that has no keys", async () => {
+test("HTTP rejects web pages and wrong keys without blocking its machine, and never exposes a server that has no keys", async () => {
   async function statusOf(port: number, headers: Record<string, string> = {}): Promise<number> {
     const http = new Rest(port).with({
       Accept: "application/json, text/event-stream",
@@ -175,6 +184,10 @@ test("HTTP rejects web pages and missing keys, and never exposes a server that h
   const open = await serve(withoutSearch);
   const [keyed, local, remote] = await Promise.all([listen(server, "0"), listen(open, "0"), listen(open, "0.0.0.0:0")]);
   expect(await statusOf(keyed)).toBe(401);
+  for (let i = 0; i < 22; i++)
+    for (const key of [`guess-${i}`, `corvo_${String(i).padStart(43, "x")}`])
+      expect(await statusOf(keyed, { Authorization: `Bearer ${key}` })).toBe(401);
+  expect((await rest.get("queues")).status).toBe(200);
   expect(await statusOf(local)).toBe(200);
   expect(await statusOf(local, { Origin: "https://evil.example" })).toBe(403);
   expect(await statusOf(local, { Host: "evil.example" })).toBe(403);

@@ -73,6 +73,7 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
       uniquePeriodSeconds: 1,
       idempotencyKey: "i",
       callbackUrl: "c",
+      creator: "c",
       checkpoint: 1,
     },
     ...{ parentId: "p", dependsOn: ["d"], ignoreMissingDependencies: true, batchId: "b" },

@@ -48,6 +48,8 @@ export interface EnqueueOptions {
   idempotencyKey?: string;
   /** An `http` or `https` URL that receives a POST when the job is completed, dead or cancelled. Default: none. */
   callbackUrl?: string;
+  /** Records you as the job's creator. The server accepts only your own `callerId`. Default: none. */
+  creator?: string;
   /** Imports a job that another system has already processed. It is stored with this outcome, and never runs. */
   ending?: { state: "completed" | "dead" | "cancelled"; result?: unknown; error?: string; attempts?: number };
   /** How many times the job is tried, including the first attempt, before it is dead. At most 1,000,000. Default: 3. */
@@ -159,6 +161,7 @@ const optionFields = {
   uniquePeriodSeconds: option("uniquePeriod", wholeNumber),
   idempotencyKey: option("idempotencyKey", checkedText),
   callbackUrl: option("callbackUrl", checkedText),
+  creator: option("creator", checkedText),
   ending: option("ending", encodeEnding, ({ state, resultJson, error, attempts }) =>
     defined({ state, result: parseJson(resultJson), error: error || undefined, attempts: attempts || undefined }),
   ),
@@ -257,6 +260,7 @@ const unmergeable = [
   "agent",
   "scheduledAt",
   "callbackUrl",
+  "creator",
   "ending",
 ] as const;
 

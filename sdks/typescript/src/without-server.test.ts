@@ -75,6 +75,7 @@ test("recorder: has the options as they were given, and no others", async () => 
     ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },
     ...{ tags: { a: 7 }, checkpoint: [8], parentId: "parent", dependsOn: ["other"], batchId: "batch" },
     ...{ ignoreMissingDependencies: true, idempotencyKey: "once", callbackUrl: "https://app.example" },
+    creator: "caller_1",
     flow: { group: "g", limits: { a: { key: "k", cost: 2 }, b: {} }, sequence: { key: "s", holdOnFailure: true } },
     timeLimitMs: 12,
     ending: { state: "dead", error: "no" },

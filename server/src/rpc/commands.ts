@@ -26,6 +26,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "../util/call-context.js";
 import { toRpcError } from "../util/messages.js";
@@ -185,7 +186,8 @@ export function validate(
   checkedJson?: CheckedJson,
 ): ValidRequest | Refusal {
   const { payloadBytesMax } = options;
-  return rule.validate(request, { payloadBytesMax, rest: call.protocol === "rest", checkHost, checkedJson });
+  const sender = principalOf(call)?.identity;
+  return rule.validate(request, { payloadBytesMax, rest: call.protocol === "rest", checkHost, checkedJson, sender });
 }
 
 export function toCommand(

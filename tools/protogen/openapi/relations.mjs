@@ -61,7 +61,7 @@ const neverMerged = { flow: { not: flowWithMode(...mergingModes) } };
 const mergeable = {
   ...dependent,
   ...every("agent chain scheduled_at ending", { type: "null" }),
-  ...every("batch_id unique_key callback_url", { enum: ["", null] }),
+  ...every("batch_id unique_key callback_url creator", { enum: ["", null] }),
 };
 const sequenceModes = [
   whenMode(mergingModes, { properties: mergeable }),

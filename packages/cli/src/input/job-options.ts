@@ -61,6 +61,7 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
     time_limit_ms: {
       description: "fail an attempt that runs longer than this, for example 5m; the maximum is 24h (default: no limit)",
     },
+    creator: { description: "record yourself as the job's creator; pass the caller_id from corvo whoami -o json" },
     batch_id: { flag: "batch", description: "add the job to this open batch (see corvo batch create)" },
     ignore_missing_dependencies: { description: "treat dependencies that were already deleted or purged as completed" },
   },

@@ -93,11 +93,9 @@ export async function waitForResult(store: TaskStore, id: string, giveUp: AbortS
   );
 }
 
-/** The tags that mark a job as a task. */
+/** The tags that mark a job as a task. Anyone can set tags, so they count only together with the job's `creator`. */
 interface TaskTags {
   mcp_tool?: string;
-  /** The name of the API key or user that called the tool. */
-  mcp_caller?: string;
   /** Set if the client can show a form to its user. */
   mcp_elicitation?: string;
 }
@@ -123,10 +121,10 @@ export class JobTaskStore implements TaskStore {
     const modes = clientCapabilities?.elicitation;
     const tags: TaskTags = {
       mcp_tool: String(context.name),
-      mcp_caller: await this.caller(),
       mcp_elicitation: modes && (modes.form || !modes.url) ? "form" : undefined,
     };
-    const { body } = await this.client.call("enqueue", { queue: context.queue, payload: context.payload, tags });
+    const { queue, payload } = context;
+    const { body } = await this.client.call("enqueue", { queue, payload, tags, creator: await this.caller() });
     return { ...taskFields({ id: body.job_id }), status: "working" };
   }
 
@@ -176,17 +174,16 @@ export class JobTaskStore implements TaskStore {
   }
 
   private async caller(): Promise<string> {
-    return (await this.client.call("whoAmI")).body.principal;
+    return (await this.client.call("whoAmI")).body.caller_id;
   }
 
   /** Finds only the caller's own tasks. Otherwise, a guessed ID could cancel any job, even without `--allow-writes`. */
   private async findJob(id: string): Promise<Job | undefined> {
     if (!/^job_\w+$/.test(id)) return undefined;
     const job = (await this.client.call("getJob", { job_id: id }).catch(ignoring(exitCodes.notFound)))?.body;
-    if (job?.parent_id) return undefined; // A child inherits the tags of its parent, but is not a task.
     const tags: TaskTags = job?.tags ?? {};
     const isTask = this.tools.some(({ name, queue }) => name === tags.mcp_tool && queue === job?.queue);
-    return isTask && tags.mcp_caller === (await this.caller()) ? job : undefined;
+    return isTask && job?.creator && job.creator === (await this.caller()) ? job : undefined;
   }
 
   /** Returns the job's open questions, if the client can ask its user and the API key may approve. */

@@ -81,15 +81,27 @@ async function serveHttp(session: Session, address: string, serverFor: (client: 
 /**
  * Asks Corvo whether the caller's API key is valid. Without authentication, Corvo would treat this process as an admin
  * on behalf of anyone, so then only callers on this machine are accepted.
+ *
+ * Only generated keys are passed on. Corvo counts any other wrong credential as a guess, and would block this machine.
  */
 async function authenticate(client: Client, { headers }: IncomingMessage, isLoopback: boolean) {
-  const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
-  const { open, principal } = (await client.withApiKey(token).call("whoAmI")).body;
+  const bearer = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
+  const token = /^corvo_[\w-]{43}$/.test(bearer) ? bearer : "";
+  const { body } = await client
+    .withApiKey(token)
+    .call("whoAmI")
+    .catch((error) => {
+      if (token !== "" || !(error instanceof Failure) || error.exitCode !== exitCodes.notAllowed) throw error;
+      throw new Failure(
+        exitCodes.notAllowed,
+        "Send an API key that Corvo has generated as the bearer token. Create one with corvo keys create.",
+      );
+    });
   const isProxied = Object.keys(headers).some((name) => /^(x-forwarded-.*|forwarded|x-real-ip|via)$/.test(name));
-  if (open && (!isLoopback || isProxied))
+  if (body.open && (!isLoopback || isProxied))
     throw new Failure(
       exitCodes.notAllowed,
       "Remote callers need an API key, but Corvo has none. Create one with corvo keys create.",
     );
-  return { token, clientId: principal, scopes: [] };
+  return { token, clientId: body.caller_id, scopes: [] };
 }

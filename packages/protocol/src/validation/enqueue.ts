@@ -125,12 +125,19 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
   return (
     relationsFormViolation(r) ??
     checks.checkEnqueueRequest(r, checker, options) ??
+    (r.creatorEnd > r.creatorStart ? creatorViolation(r, options) : undefined) ??
     (r.callbackUrlEnd > r.callbackUrlStart ? callbackUrlViolation(r, options) : undefined) ??
     (r.delayMs > 0 && r.hasScheduledAt ? conflict("delay_ms", "scheduled_at") : undefined) ??
     relationsViolation(r, options) ??
     (r.hasFlow ? jobFlowViolation(r, options) : undefined) ??
     (r.hasEnding ? endingViolation(r) : undefined)
   );
+}
+
+function creatorViolation(r: EnqueueRequestReader, { sender }: ValidationOptions): Violation | undefined {
+  if (textOf(r.buf, r.creatorStart, r.creatorEnd) === sender?.callerId) return undefined;
+  const rule = 'must be your own ID. Send the "caller_id" that WhoAmI returns, or remove the field.';
+  return aboutField("INVALID_VALUE", "creator", rule);
 }
 
 function callbackUrlViolation(r: EnqueueRequestReader, { checkHost }: ValidationOptions): Violation | undefined {

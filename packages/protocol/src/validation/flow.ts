@@ -61,6 +61,7 @@ function unmergeableOption(r: EnqueueRequestReader): string | undefined {
   if (r.hasAgent) return "agent";
   if (r.hasScheduledAt) return "scheduled_at";
   if (r.callbackUrlEnd > r.callbackUrlStart) return "callback_url";
+  if (r.creatorEnd > r.creatorStart) return "creator";
   return r.hasEnding ? "ending" : undefined;
 }
 

@@ -1,4 +1,5 @@
 // Compares the generated checks of hot requests with the interpreter of the same field options.
+
 import {
   create,
   type DescField,
@@ -15,6 +16,7 @@ import { expect, test } from "vitest";
 import { isRefusal } from "../refusal.js";
 import { FieldLimits } from "./field-limits.js";
 import * as validation from "./index.js";
+import { defaultOptions } from "./validate-request.js";
 
 /** What makes each message valid. */
 const valid: Record<string, object> = {
@@ -62,7 +64,7 @@ test.each(methods.map(([desc, validate]) => [desc.name, desc, validate] as const
     for (const [what, message] of requests(desc, root, (all) => all, "")) {
       const bytes = toBinary(desc, message);
       const fault = limits.fault(desc, message);
-      const verdict = validate(bytes);
+      const verdict = validate(bytes, { ...defaultOptions, sender: { callerId: "a".repeat(64) } });
       const byProto = fault === undefined ? "accepted" : `${fault.reason} ${fault.field}`;
       const byHand = isRefusal(verdict) ? `${verdict.reason} ${verdict.field}` : "accepted";
       if (byHand.startsWith("UNSUPPORTED")) continue; // a step's jobs have fewer fields

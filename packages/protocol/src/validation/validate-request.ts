@@ -31,6 +31,8 @@ export interface ValidationOptions {
   readonly rest: boolean;
   /** True if the jobs come from an import, which restores them as they were instead of merging them. */
   readonly imported?: boolean;
+  /** Who has sent the request. Without it, no job can have a `creator`. */
+  readonly sender?: { readonly callerId: string } | undefined;
   /** Returns why the server will not send requests to a host, or undefined if it will. By default all hosts are allowed. */
   readonly checkHost?: ((host: string) => string | undefined) | undefined;
   /** The JSON texts of the request that have already been checked. */

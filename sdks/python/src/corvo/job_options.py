@@ -30,7 +30,17 @@ In = TypeVar("In", default=Any)
 
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
 _ADDED_TO_STEPS = ("previous_job_id", "previous_result", "failed_job_id", "failed_step", "error")
-_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "chain", "agent", "scheduled_at", "callback_url", "ending")
+_NOT_MERGEABLE = (
+    "unique_key",
+    "depends_on",
+    "batch_id",
+    "chain",
+    "agent",
+    "scheduled_at",
+    "callback_url",
+    "creator",
+    "ending",
+)
 """The options that a job cannot have if its sequence may merge it into another job."""
 DEFAULT_BACKOFF = "equal_jitter"
 """With jitter, jobs that failed together are not retried together. The server's own default has none."""
@@ -68,6 +78,7 @@ class JobOptions(TypedDict, Generic[In], total=False):
         agent: Makes this an agent job, which runs in iterations (see `Continue`).
         traceparent: The W3C trace context that the worker's span continues. Default: the active OpenTelemetry span.
         callback_url: A URL of up to 2,048 bytes that receives a POST when the job is completed, dead or cancelled.
+        creator: Records you as the job's creator. The server accepts only your own `caller_id`.
     """
 
     priority: Priority
@@ -92,6 +103,7 @@ class JobOptions(TypedDict, Generic[In], total=False):
     agent: Agent
     traceparent: str
     callback_url: str
+    creator: str
 
 
 class EnqueueOptions(JobOptions, total=False):
@@ -328,6 +340,7 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "agent": ("agent", lambda _, value: _agent(value)),
     "traceparent": ("traceparent", _unchanged),
     "callback_url": ("callback_url", _unchanged),
+    "creator": ("creator", _unchanged),
     "request_id": ("request_id", partial(short, most=128)),
     "idempotency_key": ("idempotency_key", short),
     "ending": ("ending", lambda _, value: _ending(value)),

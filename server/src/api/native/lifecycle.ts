@@ -163,6 +163,7 @@ class LifecycleStream implements BidiStream {
         rest: false,
         checkHost: hostCheck(options),
         checkedJson: checked,
+        sender: principalOf(this.call)?.identity,
       },
       (frame, jobs) => rejectsJobsOf(this.context, this.call, frame, jobs),
     );

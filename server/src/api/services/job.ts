@@ -4,6 +4,7 @@
 import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
 import { type Job, JobErrorSchema, JobSchema, type JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { errorCause, errorWords, firstLine, limits, toMessage } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { artifactsOf } from "../../features/artifacts/stored-outcome.js";
@@ -52,7 +53,9 @@ function textBytes(r: JobRecord): number {
 }
 
 /** To show a new job option, give `Job` a field with the same name and type as in `EnqueueRequest`. */
-const shownOptions = copiedOptions.filter(({ localName }) => localName in JobSchema.field);
+const shownOptions = [...copiedOptions, EnqueueRequestSchema.field.creator].filter(
+  ({ localName }) => localName in JobSchema.field,
+);
 
 /** Returns the message for a job, including its errors and the dependencies that it still waits for. */
 async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promise<Job> {

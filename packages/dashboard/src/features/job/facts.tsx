@@ -29,6 +29,7 @@ export function JobFacts({ job }: { job: Job }) {
   const rows: Fact[] = [
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
+    ["Creator", job.creator && <span className="mono">{job.creator}</span>],
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
     ...(job.flow ? flowRows(job.queue, job.flow) : []),
     // The server does not count an attempt while it is suspended.
