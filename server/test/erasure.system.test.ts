@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { cleanUpFromHere } from "./clean-up.js";
 import { serve, type TestServer } from "./harness.js";
+import { Receiver } from "./receiver.js";
 import { complete } from "./sharded.js";
 import { smallFiles } from "./small-files.js";
 
@@ -74,6 +75,59 @@ test.each(["segments", "level"])(
     for (const [id, payload] of kept) expect((await again.rest.job(id)).payload).toEqual(payload);
   },
 );
+
+test.each(["1", "2"])("what a job and its reviewers wrote is erased with the job (%s shards)", async (shards) => {
+  const server = await serve({
+    ...smallFiles,
+    "read-view": "true",
+    "raft-shards": shards,
+    "webhook-allow-private": "true",
+  });
+  await server.rest.post("namespaces", { name: "acme", shard: Number(shards) - 1 });
+  const rest = server.rest.with({ "X-Corvo-Namespace": "acme" });
+  let requests = 0;
+  async function post(path: string, body = {}) {
+    const { status, text, json } = await rest.post(path, body, { "Idempotency-Key": `request ${requests++}` });
+    expect(status, `${path}: ${text}`).toBe(200);
+    return json;
+  }
+  const receiver = await new Receiver().start();
+  onTestFinished(() => receiver.stop());
+  receiver.behave = () => 500;
+  const webhook = await post("webhooks", { url: receiver.url, retry_limit: 1 });
+  await post("queues/expired/retention", { dead_ms: minuteMs });
+
+  for (const queue of ["deleted", "expired", "destroyed", "kept"]) {
+    const text = (what: string) => `zqj-${queue}-${what}`;
+    const id = await rest.add(queue, { agent: { max_iterations: 9 } });
+    const { fence } = await rest.take(queue);
+    await post("heartbeat", { jobs: { [id]: { progress: { message: text("progress") } } } });
+    const steps = [{ name: "review", wait: { question: text("question") } }];
+    await post("steps", { updates: [{ job_id: id, fence, steps, suspend: { steps: ["review"] } }] });
+    await post(`jobs/${id}/approve`, { hold_id: (await rest.job(id)).holds[0].id, note: text("answer") });
+    await post(`jobs/${id}/hold`, { note: text("hold") });
+    await post(`jobs/${id}/reject`, { revise: true, note: text("revision") });
+    await post("fetch", { queues: [queue], worker_id: "w" });
+    await post(`ack/${id}`, { agent_status: "hold", hold_reason: text("reason") });
+    await post(`jobs/${id}/reject`, { note: text("rejection") });
+    if (queue === "deleted") await rest.delete(`jobs/${id}`);
+  }
+  await rest.delete("queues/destroyed");
+  await pass(server, 11, 5 * minuteMs);
+
+  const textsIn = (text: string) => [...new Set(text.match(/zqj-\w+-\w+/g))].sort();
+  const notes = ["answer", "hold", "rejection", "revision"].map((what) => `zqj-kept-${what}`);
+  const inEvents = [...notes, "zqj-kept-progress", "zqj-kept-reason"].sort();
+  const audit = await rest.get("audit-logs");
+  expect.soft(textsIn(audit.text)).toEqual(notes);
+  expect(audit.text.match(/approved hold_/g)).toHaveLength(4);
+  expect.soft(textsIn((await rest.get("cluster/events?limit=1000")).text)).toEqual(inEvents);
+  for (const queue of ["deleted", "expired", "destroyed"]) expect.soft(filesWith(server, `zqj-${queue}`)).toEqual([]);
+  receiver.received.length = 0;
+  await post(`webhooks/${webhook.id}/redeliver`);
+  await server.idle();
+  expect(textsIn(receiver.received.map(({ body }) => body).join())).toEqual(inEvents);
+});
 
 test("the space of a drained backlog comes back within a minute, although a few old jobs stay", async () => {
   const server = await serve({ ...smallFiles, "read-view": "false", "retention-completed": "5s" });

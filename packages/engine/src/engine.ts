@@ -38,6 +38,7 @@ import { type Remainder, remainderOf, stoppedAfter } from "./lifecycle/partial-c
 import { sweepGarbage } from "./lifecycle/queue-commands.js";
 import { RequestKeys, requestIdReused } from "./lifecycle/request-ids.js";
 import { cleanUpArchive, removeJobsOfSegments, wouldPurge } from "./lifecycle/retention.js";
+import { convertResponse } from "./lifecycle/retried-acks.js";
 import { packFetch, RememberedFetch, RepeatedFetches } from "./lifecycle/retried-fetches.js";
 import { stepClock } from "./lifecycle/time.js";
 import { Reads, registry } from "./reads.js";
@@ -239,14 +240,19 @@ export class Engine extends Reads {
     if (refusal !== undefined) return refusal;
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
     if (remember && !empty)
-      memory.keep(s, one.buf, one.requestHashStart, fetches(one.verb) ? packFetch(s) : s.out.view());
+      memory.keep(
+        s,
+        one.buf,
+        one.requestHashStart,
+        fetches(one.verb) ? packFetch(s) : convertResponse(c, s.out.view(), "stored"),
+      );
     return s.out.view();
   }
 
   /** Returns the stored response for a retried request. A fetch gets only the jobs that its worker still holds. */
   private repeat(c: Command, known: number): Uint8Array | Refusal {
     const s = this.state;
-    const answer = s.requestIds.response(known);
+    const answer = convertResponse(c, s.requestIds.response(known), "sent");
     const fetch = fetches(c.verb) ? new RememberedFetch(answer) : undefined;
     s.work.stoppedAfter = stoppedAfter(c, fetch?.rest ?? answer);
     if (fetch === undefined) return answer;

@@ -260,3 +260,16 @@ test.each([200, -200])("setting the clock by %d ms moves the time of a deletion,
   server.add("q");
   expect(server.engine.deletedSinceMs).toBe(deletedSinceMs + stepMs);
 });
+
+test("a deletion while the leader looks for quotes gets another erasure", () => {
+  const server = new Server();
+  const erase = (deletions: number) =>
+    server.send(Verb.PURGE, PurgeCommandSchema, { erase: true, checkedDeletions: BigInt(deletions) });
+  server.act(Verb.DELETE, server.add("q"));
+  const { deletions } = server.engine;
+  server.act(Verb.DELETE, server.add("q"));
+  erase(deletions);
+  expect(server.engine.deletedSinceMs).toBeGreaterThan(0);
+  erase(server.engine.deletions);
+  expect(server.engine.deletedSinceMs).toBe(0);
+});

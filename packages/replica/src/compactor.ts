@@ -27,6 +27,11 @@ export interface CompactorOptions {
   eraseWithinMs: number;
   /** Erases deleted jobs from derived files, such as the search index. Resolves to false if it must be called again. */
   eraseDerived?: () => Promise<boolean>;
+  /**
+   * Removes what other records quote from deleted jobs, before the leader asks for an erasure.
+   * Returns undefined if it cannot start yet.
+   */
+  eraseQuotes?: () => Promise<void> | undefined;
   /** Gives the disk's reserved space to a compaction that did not fit, for as long as `retry` runs. */
   withReserve?: (retry: () => Promise<unknown>) => Promise<unknown>;
   /** Called when a step has failed, for example on a full disk. The step is retried later. */
@@ -55,6 +60,7 @@ export class Compactor {
   private options: CompactorOptions | undefined;
   private stopTimer = (): void => {};
   private running: Promise<void> | undefined;
+  private requesting: Promise<void> | undefined;
   private hasDroppedOrphans = false;
   private erasure: Erasure | undefined;
   /** The engine's `erasureIndex` when the last pass began, and the highest one that has been satisfied. */
@@ -94,10 +100,11 @@ export class Compactor {
   }
 
   get isIdle(): boolean {
-    return this.running === undefined;
+    return this.running === undefined && this.requesting === undefined;
   }
 
   async whenIdle(): Promise<void> {
+    await this.requesting;
     await this.running;
   }
 
@@ -111,12 +118,25 @@ export class Compactor {
     const { options } = this;
     if (options === undefined) return;
     const { replica } = this.parts;
-    if (this.shouldRequestErasure(options)) replica.purge({ erase: true });
+    if (this.shouldRequestErasure(options)) this.requestErasure(options);
     if (this.running !== undefined) return;
     this.seenIndex = replica.engine.erasureIndex;
     this.running = this.pass(options).finally(() => {
       this.running = undefined;
       this.entriesApplied(0);
+    });
+  }
+
+  private requestErasure(options: CompactorOptions): void {
+    const { replica } = this.parts;
+    if (options.eraseQuotes === undefined) return replica.purge({ erase: true });
+    const { deletions } = replica.engine;
+    const erasing = replica.serving && this.requesting === undefined ? options.eraseQuotes() : undefined;
+    if (erasing === undefined) return;
+    // After a failure, the jobs themselves are still erased, and the engine schedules another erasure for their quotes.
+    this.requesting = this.attempt(() => erasing).then((isDone) => {
+      this.requesting = undefined;
+      if (this.shouldRequestErasure(options)) replica.purge({ erase: true, checkedDeletions: isDone ? deletions : 0 });
     });
   }
 

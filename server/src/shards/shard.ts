@@ -54,6 +54,8 @@ export class Shard {
   readonly log: Log;
   /** While it is true, the shard leaves free disk space to a snapshot instead of renewing its reserves. */
   isRefillPaused = false;
+  /** It needs all shards, so it is set once they have been opened. Erasure waits until then. */
+  eraseQuotes: (() => Promise<void>) | undefined;
   private readonly stopRefilling: () => void;
 
   constructor(
@@ -72,6 +74,7 @@ export class Shard {
     this.log = log;
     compactor.start({
       eraseWithinMs: options.eraseWithinMs,
+      eraseQuotes: () => this.eraseQuotes?.(),
       eraseDerived: view && (() => view.erase()),
       withReserve: async (retry) => {
         this.isRefillPaused = true;

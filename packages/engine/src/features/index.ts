@@ -17,6 +17,7 @@ import { errorGroups } from "./error-groups/index.js";
 import { flowControl } from "./flow-control/index.js";
 import { output } from "./output/index.js";
 import { queueLimits } from "./queue-limits/index.js";
+import { quotes } from "./quotes/index.js";
 import { schedules } from "./schedules/index.js";
 import { sequences } from "./sequences/index.js";
 import { shards } from "./shards/index.js";
@@ -52,4 +53,5 @@ export const features = [
   shards,
   textIndex,
   output,
+  quotes,
 ] as const;

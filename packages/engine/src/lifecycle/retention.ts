@@ -104,7 +104,8 @@ function purge(s: State, request: PurgeCommand): number[] {
   if (request.erase) {
     s.change();
     archive.erasureIndex = s.appliedIndex;
-    archive.deletedSinceMs = 0;
+    const isComplete = Number(request.checkedDeletions ?? archive.deletions) === archive.deletions;
+    archive.deletedSinceMs = isComplete ? 0 : s.logTimeMs;
   }
   deletion.report(endedBeforeMs);
   return deletion.counts;

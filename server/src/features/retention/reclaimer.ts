@@ -4,12 +4,9 @@
 // their snapshots could otherwise keep each other from fitting for ever.
 
 import { repeat } from "@corvo/protocol";
-import type { RpcDeps } from "../../rpc/deps.js";
 import { indexDeletedMessage, spareBytes } from "../../shards/search-index.js";
-import type { Shard } from "../../shards/shard.js";
+import { eraseQuotes, type ShardDeps } from "./erase-quotes.js";
 import { Retention } from "./retention.js";
-
-type ReclaimerDeps = Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs"> & { readonly shard: Shard };
 
 const checkIntervalMs = 1000;
 /** A search index that turns out not to fit is rebuilt no more often than this. */
@@ -18,8 +15,9 @@ const rebuildPauseMs = 60_000;
 const indexBytesPerJob = 1024;
 
 /** Starts the retention of each shard, and the reclaimer. */
-export function startReclaiming(shards: readonly ReclaimerDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
+export function startReclaiming(shards: readonly ShardDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
   const [{ clock }] = shards;
+  for (const deps of shards) deps.shard.eraseQuotes = () => eraseQuotes(deps, shards);
   const retentions = shards.map(({ replica, options, nowMs }) => new Retention({ options, shards, nowMs }, replica));
   const reclaimer = new Reclaimer(shards.map((deps) => ({ deps, rebuildAfterMs: 0 })));
   const stop = repeat(clock, checkIntervalMs, () => {
@@ -35,7 +33,7 @@ export function startReclaiming(shards: readonly ReclaimerDeps[]): { reclaimer: 
 
 /** What the reclaimer keeps for one shard. */
 interface Part {
-  readonly deps: ReclaimerDeps;
+  readonly deps: ShardDeps;
   rebuildAfterMs: number;
 }
 

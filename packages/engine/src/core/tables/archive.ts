@@ -64,6 +64,8 @@ export class Archive {
   lastCohortId = 0;
   /** The log time of the first deletion since the last request for erasure, or 0 if there has been none. */
   deletedSinceMs = 0;
+  /** Rises with every deletion. */
+  deletions = 0;
   /** The index of the last entry that asked the nodes to erase deleted data from their files, or 0. */
   erasureIndex = 0;
   /** The sum of `marks` over the cohorts that were removed since marks were last cleaned up. */
@@ -186,6 +188,7 @@ export class Archive {
   /** Call this when data was deleted that the nodes must erase from their files. */
   noteDeletion(nowMs: number): void {
     this.deletedSinceMs ||= nowMs;
+    this.deletions++;
   }
 
   /** Returns how long a queue keeps its jobs in the state at this position of `finishedStates`. */
@@ -236,18 +239,26 @@ export class Archive {
 
   /** Returns the state for a snapshot, except for `next` and what the queues have. */
   save(): number[] {
-    const { lastCohortId, deletedSinceMs, erasureIndex, staleMarks, defaults } = this;
-    const saved = [lastCohortId, deletedSinceMs, erasureIndex, staleMarks, defaults.maxBytes, ...defaults.keepMs];
+    const { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, defaults } = this;
+    const saved = [
+      lastCohortId,
+      deletedSinceMs,
+      deletions,
+      erasureIndex,
+      staleMarks,
+      defaults.maxBytes,
+      ...defaults.keepMs,
+    ];
     for (const { number, liveBytes } of this.segments.values()) saved.push(number, liveBytes);
     return saved;
   }
 
   /** Restores what `save` has returned, and recomputes the totals from all queues, including destroyed ones. */
   restore(
-    [lastCohortId, deletedSinceMs, erasureIndex, staleMarks, maxBytes, ...rest]: number[],
+    [lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks, maxBytes, ...rest]: number[],
     queues: Queue[],
   ): void {
-    Object.assign(this, { lastCohortId, deletedSinceMs, erasureIndex, staleMarks });
+    Object.assign(this, { lastCohortId, deletedSinceMs, deletions, erasureIndex, staleMarks });
     this.defaults = { keepMs: rest.splice(0, finishedStates.length), maxBytes };
     for (let i = 0; i < rest.length; i += 2) this.segments.set(rest[i], { number: rest[i], liveBytes: rest[i + 1] });
     for (const queue of queues) {

@@ -219,6 +219,13 @@ export class Events {
     while (this.extrasBytes > this.bytesMax && this.firstSeq < this.lastSeq) this.dropOldest();
   }
 
+  /** Removes a stored event's reason, and also its data unless `keepsData` is true. */
+  erase(slot: number, keepsData: boolean): void {
+    const { data, reason } = this.extras[slot]!;
+    this.extrasBytes -= reason.length + (keepsData ? 0 : data.length);
+    this.extras[slot] = { data: keepsData ? data : noBytes, reason: noBytes }; // A snapshot may be reading the old object.
+  }
+
   private get newest(): number {
     return this.at === 0 ? this.kept - 1 : this.at - 1;
   }

@@ -38,7 +38,7 @@ export interface AuditRecord {
 const auditRowsMax = 10_000;
 const auditRowsOfNamespaceMax = 1000;
 
-const auditTable = defineTable({ kind: 17, owner: "server", administrative: true, numbers: ["createdMs"] });
+export const auditTable = defineTable({ kind: 17, owner: "server", administrative: true, numbers: ["createdMs"] });
 /** Counts the rows up to `lastSerial`. It is brought up to date only when a row must be dropped. */
 const shares = perEngine(() => ({ all: new Share(), lastSerial: 0 }));
 const reader = new AuditEntryReader();

@@ -1,0 +1,83 @@
+// Events, webhook deliveries and audit records outlive their job, but can quote its notes, hold reasons, errors and
+// progress. This feature erases those quotes, and keeps the rest of each record. Only the archive knows whether a finished
+// job still exists, so the leader looks the quoted jobs up and names the missing ones in a command.
+
+import { AuditEntryReader, AuditEntryTag } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
+import { EraseQuotesCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import { WebhookDeliveryTextTag } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { parseJobId, rangeIs, Verb } from "@corvo/protocol";
+import { defineFeature, internalCommand } from "../../core/feature.js";
+import type { JobRef } from "../../core/hooks.js";
+import { liveJobRow } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { replaceField, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { auditTable } from "../audit-log/index.js";
+import { deliveryReader, deliveryTable } from "../webhooks/outbox.js";
+
+interface Quote extends JobRef {
+  erase(): void;
+}
+
+const auditReader = new AuditEntryReader();
+
+export const quotes = defineFeature({
+  commands: [
+    internalCommand(Verb.ERASE_QUOTES, EraseQuotesCommandSchema, (s, { jobSeqs, firstEventSeq, auditSerials }) => {
+      s.change();
+      const gone = new Set(jobSeqs.map(Number));
+      for (const quote of allQuotes(s)) if (gone.has(quote.seq)) quote.erase();
+      // The leader could not check the events that it no longer has, so only unfinished jobs keep their quotes there.
+      for (const quote of quotesInEvents(s, Number(firstEventSeq) - 1))
+        if (liveJobRow(s, quote.seq) === -1) quote.erase();
+      for (const serial of auditSerials) {
+        const row = auditTable.bySerial(s, Number(serial));
+        if (row === undefined) continue;
+        row.bytes = replaceField(row.bytes, AuditEntryTag.note, "");
+        // The job may be from another shard, whose erasure is due now. This makes it due here too.
+        s.archive.deletedSinceMs = 1;
+      }
+    }),
+  ],
+  queries: {
+    /** Returns the creation time of each job that an event or a delivery quotes, by the job's sequence number. */
+    quotedJobs: (s) => new Map(Array.from(allQuotes(s), ({ seq, createdMs }) => [seq, createdMs])),
+    /** Returns the audit records that have a note about one job. */
+    auditedJobNotes(s) {
+      const found = [];
+      for (const row of auditTable.rows(s)) {
+        const r = row.read(auditReader);
+        const jobId = r.noteEnd > r.noteStart ? textOf(r.buf, r.subjectStart, r.subjectEnd) : "";
+        if (parseJobId(jobId)) found.push({ serial: row.serial, namespace: s.namespaceNames[row.namespace], jobId });
+      }
+      return found;
+    },
+  },
+  properties: { deletions: (s): number => s.archive.deletions },
+});
+
+/** The data of a `progress` event comes from the handler. Other events have only names and numbers in their data. */
+function* quotesInEvents({ events }: State, lastSeq: number): Generator<Quote> {
+  for (let n = events.firstSeq; n <= Math.min(lastSeq, events.lastSeq); n++) {
+    const slot = events.slot(n);
+    const extra = events.extraAt(slot);
+    const seq = events.jobSeqAt(slot);
+    if (extra === undefined || seq === 0) continue;
+    const isProgress = events.typeAt(slot) === EventType.progress;
+    if ((isProgress ? extra.data : extra.reason).length > 0)
+      yield { seq, createdMs: events.jobCreatedMsAt(slot), erase: () => events.erase(slot, !isProgress) };
+  }
+}
+
+function* allQuotes(s: State): Generator<Quote> {
+  yield* quotesInEvents(s, Infinity);
+  for (const row of deliveryTable.rows(s)) {
+    const r = row.read(deliveryReader);
+    const field = rangeIs(r.buf, r.typeStart, r.typeEnd, "progress") ? "dataJson" : "reason";
+    if (r.jobSeq === 0 || r[`${field}End`] === r[`${field}Start`]) continue;
+    const erase = (): void => {
+      row.bytes = replaceField(row.bytes, WebhookDeliveryTextTag[field], "");
+    };
+    yield { seq: r.jobSeq, createdMs: r.jobCreatedMs, erase };
+  }
+}
