@@ -91,10 +91,14 @@ export const parts = {
     about: "valid and invalid requests that are generated from the OpenAPI document",
     files: /^conformance\/openapi\//,
   },
-  api: {
-    about: "REST, RPC and codeQ's API, and the examples in the guides",
-    files: /^(conformance|server)\//,
+  guides: {
+    about: "the examples and commands in the guides, and clients such as grpcurl",
+    files: /^conformance\/(clients|docs|guides)\//,
     longScript: "tools/build.mjs",
+  },
+  api: {
+    about: "REST, RPC and codeQ's API",
+    files: /^(conformance|server)\//,
   },
   dashboard: {
     about: "the dashboard in a browser, in both themes and at every width",
