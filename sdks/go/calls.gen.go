@@ -747,6 +747,10 @@ type PolicyOptions struct {
 	// dashboard's inbox shows the remaining time, and the job stays held if the time runs out. The default, 0,
 	// means no deadline. The longest allowed duration is 30 days.
 	AnswerWithin time.Duration
+
+	// AllNamespaces applies the policy to the jobs of all namespaces. Only an admin of the `default` namespace can
+	// do this.
+	AllNamespaces bool
 }
 
 // AddPolicy creates an approval policy, which holds matching agent jobs until a person approves them. Each call
@@ -765,6 +769,7 @@ func (g *Agents) AddPolicy(ctx context.Context, name string, o PolicyOptions, op
 	request.MinCostUsd = o.MinCostUSD
 	request.MinIteration = check.int32("min_iteration", o.MinIteration)
 	request.AnswerWithinSeconds = durationIn[int32](check, "answer_within", o.AnswerWithin, time.Second)
+	request.AllNamespaces = o.AllNamespaces
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.agent.SetApprovalPolicy, request, options...)
 	return decodePolicyInfo(response.GetPolicy()), err
 }
@@ -1604,7 +1609,8 @@ func (g *Limits) Pause(ctx context.Context, name string, key string, o PauseLimi
 	return decodeLimitKeyInfo(response.GetKey()), err
 }
 
-// Resume resumes a key that was paused by an operator or by a worker's report.
+// Resume resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
+// its rate limit lets the next job start immediately.
 //
 // name: The name of the limit.
 //
@@ -1787,6 +1793,10 @@ type WebhookOptions struct {
 
 	// GenerateSecret makes the server generate a signing secret and return it in the response.
 	GenerateSecret bool
+
+	// AllNamespaces makes a new webhook receive the events of all namespaces. Only an admin of the `default`
+	// namespace can do this. An update never changes which namespaces a webhook covers.
+	AllNamespaces bool
 }
 
 // Set creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
@@ -1805,6 +1815,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	request.RetryLimit = check.int32("retry_limit", orDefault(o.RetryLimit, 20))
 	request.Queues = o.Queues
 	request.GenerateSecret = o.GenerateSecret
+	request.AllNamespaces = o.AllNamespaces
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.SetWebhook, request, options...)
 	return decodeSavedWebhook(response), err
 }

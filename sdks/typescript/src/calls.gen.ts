@@ -96,7 +96,7 @@ export class Agents {
    * @returns The policy that was created.
    */
   async addPolicy(name: string, options: PolicyOptions = {}): Promise<PolicyInfo> {
-    checkOptions("agents.addPolicy", options, { ...changeOptionNames, mode: true, enabled: true, queue: true, tags: true, minCostUsd: true, minIteration: true, answerWithinSeconds: true });
+    checkOptions("agents.addPolicy", options, { ...changeOptionNames, mode: true, enabled: true, queue: true, tags: true, minCostUsd: true, minIteration: true, answerWithinSeconds: true, allNamespaces: true });
     const request = {
       name: convert.checkedType("name", name, "string"),
       mode: options.mode,
@@ -106,6 +106,7 @@ export class Agents {
       minCostUsd: options.minCostUsd === undefined ? undefined : convert.checkedNumber("minCostUsd", options.minCostUsd),
       minIteration: options.minIteration === undefined ? undefined : convert.checkedInteger("minIteration", options.minIteration, 0, 2147483647),
       answerWithinSeconds: options.answerWithinSeconds === undefined ? undefined : convert.checkedInteger("answerWithinSeconds", options.answerWithinSeconds, 0, 2592000),
+      allNamespaces: options.allNamespaces === undefined ? undefined : convert.checkedType("allNamespaces", options.allNamespaces, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(agentPb.AgentService).setApprovalPolicy({ ...request, requestId }, call));
     return decodePolicyInfo(response.policy ?? create(agentPb.ApprovalPolicySchema));
@@ -925,7 +926,8 @@ export class Limits {
   }
 
   /**
-   * Resumes a key that was paused by an operator or by a worker's report.
+   * Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its
+   * rate limit lets the next job start immediately.
    *
    * @param name The name of the limit.
    *
@@ -1121,7 +1123,7 @@ export class Webhooks {
    * `--webhook-allow-private`. The maximum length is 2,048 characters.
    */
   async set(url: string, options: WebhookOptions = {}): Promise<SavedWebhook> {
-    checkOptions("webhooks.set", options, { ...changeOptionNames, id: true, events: true, secret: true, enabled: true, retryLimit: true, queues: true, generateSecret: true });
+    checkOptions("webhooks.set", options, { ...changeOptionNames, id: true, events: true, secret: true, enabled: true, retryLimit: true, queues: true, generateSecret: true, allNamespaces: true });
     const request = {
       url: convert.checkedType("url", url, "string"),
       id: options.id === undefined ? undefined : convert.checkedType("id", options.id, "string"),
@@ -1131,6 +1133,7 @@ export class Webhooks {
       retryLimit: convert.checkedInteger("retryLimit", options.retryLimit ?? 20, 0, 100),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       generateSecret: options.generateSecret === undefined ? undefined : convert.checkedType("generateSecret", options.generateSecret, "boolean"),
+      allNamespaces: options.allNamespaces === undefined ? undefined : convert.checkedType("allNamespaces", options.allNamespaces, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(webhookPb.WebhookService).setWebhook({ ...request, requestId }, call));
     return decodeSavedWebhook(response);

@@ -1169,6 +1169,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     scheduleId: "",
     scheduleSlotMs: 0n,
     importedHold: "",
+    importedLineage: convert.noBytes,
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

@@ -2385,6 +2385,8 @@ export interface PolicyOptions extends ChangeOptions {
    * The longest allowed duration is 30 days.
    */
   answerWithinSeconds?: number;
+  /** Applies the policy to the jobs of all namespaces. Only an admin of the `default` namespace can do this. */
+  allNamespaces?: boolean;
 }
 
 /** The options of `client.access.createKey`. */
@@ -2717,6 +2719,11 @@ export interface WebhookOptions extends ChangeOptions {
   queues?: readonly string[];
   /** Makes the server generate a signing secret and return it in the response. */
   generateSecret?: boolean;
+  /**
+   * Makes a new webhook receive the events of all namespaces. Only an admin of the `default` namespace can do
+   * this. An update never changes which namespaces a webhook covers.
+   */
+  allNamespaces?: boolean;
 }
 
 /** The options of `client.webhooks.deliveries`. */

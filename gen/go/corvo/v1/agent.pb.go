@@ -746,6 +746,8 @@ type SetApprovalPolicyRequest struct {
 	// How many seconds a reviewer has to approve or reject a job that this policy holds. The dashboard's inbox shows the
 	// remaining time, and the job stays held if the time runs out. The default, 0, means no deadline.
 	AnswerWithinSeconds int32 `protobuf:"varint,103,opt,name=answer_within_seconds,json=answerWithinSeconds,proto3" json:"answer_within_seconds,omitempty"`
+	// Applies the policy to the jobs of all namespaces. Only an admin of the `default` namespace can do this.
+	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -854,6 +856,13 @@ func (x *SetApprovalPolicyRequest) GetAnswerWithinSeconds() int32 {
 		return x.AnswerWithinSeconds
 	}
 	return 0
+}
+
+func (x *SetApprovalPolicyRequest) GetAllNamespaces() bool {
+	if x != nil {
+		return x.AllNamespaces
+	}
+	return false
 }
 
 func (x *SetApprovalPolicyRequest) GetRequestId() string {
@@ -1093,7 +1102,7 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x82\x01\n" +
 	"\x1cListApprovalPoliciesResponse\x12<\n" +
 	"\bpolicies\x18\x01 \x03(\v2\x18.corvo.v1.ApprovalPolicyB\x06\x8a\xb5\x18\x02\x18\x01R\bpolicies\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xe0\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x87\x05\n" +
 	"\x18SetApprovalPolicyRequest\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12D\n" +
 	"\x04mode\x18\x02 \x01(\tB0\x8a\xb5\x18,\x8a\x01\x03any\x8a\x01\x03all\xaa\x01\x1dmode must be one of: any, allR\x04mode\x12\x1d\n" +
@@ -1105,7 +1114,8 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\fmin_cost_usd\x18e \x01(\x01B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00H\x01R\n" +
 	"minCostUsd\x88\x01\x01\x122\n" +
 	"\rmin_iteration\x18f \x01(\x05B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00R\fminIteration\x12M\n" +
-	"\x15answer_within_seconds\x18g \x01(\x05B\x19\x8a\xb5\x18\x152\x01sq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\xc6CAR\x13answerWithinSeconds\x12&\n" +
+	"\x15answer_within_seconds\x18g \x01(\x05B\x19\x8a\xb5\x18\x152\x01sq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\xc6CAR\x13answerWithinSeconds\x12%\n" +
+	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\n" +

@@ -314,9 +314,12 @@ type SetBudgetRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The namespace that the budget belongs to. The default is your own namespace, or the whole server if you are an
-	// admin of `default` and have not selected another namespace.
+	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
+	// and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
+	// and only on a server with one shard.
+	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -403,6 +406,13 @@ func (x *SetBudgetRequest) GetNamespace() string {
 	return ""
 }
 
+func (x *SetBudgetRequest) GetAllNamespaces() bool {
+	if x != nil {
+		return x.AllNamespaces
+	}
+	return false
+}
+
 func (x *SetBudgetRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
@@ -467,9 +477,12 @@ type DeleteBudgetRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The namespace that the budget belongs to. The default is your own namespace, or the whole server if you are an
-	// admin of `default` and have not selected another namespace.
+	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
+	// and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
+	// and only on a server with one shard.
+	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -533,6 +546,13 @@ func (x *DeleteBudgetRequest) GetNamespace() string {
 		return x.Namespace
 	}
 	return ""
+}
+
+func (x *DeleteBudgetRequest) GetAllNamespaces() bool {
+	if x != nil {
+		return x.AllNamespaces
+	}
+	return false
 }
 
 func (x *DeleteBudgetRequest) GetValidateOnly() bool {
@@ -1186,7 +1206,7 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\x13ListBudgetsResponse\x122\n" +
 	"\abudgets\x18\x01 \x03(\v2\x10.corvo.v1.BudgetB\x06\x8a\xb5\x18\x02\x18\x01R\abudgets\x12\x12\n" +
 	"\x04held\x18d \x01(\x04R\x04held\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x86\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xad\x04\n" +
 	"\x10SetBudgetRequest\x12M\n" +
 	"\x05scope\x18\x01 \x01(\tB7\x8a\xb5\x183X\x01\x8a\x01\x05queue\x8a\x01\x03tag\x8a\x01\x06global\xaa\x01\x17invalid budget scope: %R\x05scope\x12\x1f\n" +
 	"\x06target\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x04R\x06target\x12Q\n" +
@@ -1196,19 +1216,21 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"alert_only\xaa\x01\x14invalid on_exceed: %R\bonExceed\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12'\n" +
-	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12$\n" +
+	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12%\n" +
+	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\f\n" +
 	"\n" +
 	"_daily_usdB\x0e\n" +
 	"\f_per_job_usd\"=\n" +
 	"\x11SetBudgetResponse\x12(\n" +
-	"\x06budget\x18\x01 \x01(\v2\x10.corvo.v1.BudgetR\x06budget\"\xc2\x01\n" +
+	"\x06budget\x18\x01 \x01(\v2\x10.corvo.v1.BudgetR\x06budget\"\xe9\x01\n" +
 	"\x13DeleteBudgetRequest\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12'\n" +
-	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12$\n" +
+	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12%\n" +
+	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"6\n" +
 	"\x14DeleteBudgetResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x96\x02\n" +

@@ -317,6 +317,7 @@ type LimitReport struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The attempt's real cost, such as the tokens that a model used. The key's rate limit is corrected by the difference
 	// from the cost that was charged at the start. The real cost can be 0, and does not affect the concurrency limit.
+	// However high the cost is, it delays the key's next job by at most a day.
 	Cost *uint32 `protobuf:"varint,2,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
 	// Pauses the key for all workers for this many milliseconds, up to a day. Use it when an API responds with status
 	// 429.

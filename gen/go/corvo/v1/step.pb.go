@@ -600,7 +600,7 @@ type StepOutcome struct {
 	// How long the function ran, in milliseconds.
 	DurationMs int64 `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
-	// this field, the step's whole reservation is charged.
+	// this field, or report tokens without a cost, the step's whole reservation is charged.
 	Usage         *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -336,6 +336,9 @@ type SetWebhookRequest struct {
 	Queues []string `protobuf:"bytes,7,rep,name=queues,proto3" json:"queues,omitempty"`
 	// Makes the server generate a signing secret and return it in the response.
 	GenerateSecret bool `protobuf:"varint,8,opt,name=generate_secret,json=generateSecret,proto3" json:"generate_secret,omitempty"`
+	// Makes a new webhook receive the events of all namespaces. Only an admin of the `default` namespace can do this. An
+	// update never changes which namespaces a webhook covers.
+	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -428,6 +431,13 @@ func (x *SetWebhookRequest) GetQueues() []string {
 func (x *SetWebhookRequest) GetGenerateSecret() bool {
 	if x != nil {
 		return x.GenerateSecret
+	}
+	return false
+}
+
+func (x *SetWebhookRequest) GetAllNamespaces() bool {
+	if x != nil {
+		return x.AllNamespaces
 	}
 	return false
 }
@@ -1179,7 +1189,7 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.corvo.v1.WebhookB\x06\x8a\xb5\x18\x02\x18\x01R\bwebhooks\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa5\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcc\x03\n" +
 	"\x11SetWebhookRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x02id\x12\x1e\n" +
 	"\x03url\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\x80\x10\x98\x01\x04R\x03url\x12%\n" +
@@ -1190,7 +1200,8 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"retryLimit\x12&\n" +
 	"\x06queues\x18\a \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12'\n" +
-	"\x0fgenerate_secret\x18\b \x01(\bR\x0egenerateSecret\x12&\n" +
+	"\x0fgenerate_secret\x18\b \x01(\bR\x0egenerateSecret\x12%\n" +
+	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\t\n" +

@@ -140,6 +140,7 @@ class SetApprovalPolicyRequest(_message.Message):
     MIN_COST_USD_FIELD_NUMBER: _ClassVar[int]
     MIN_ITERATION_FIELD_NUMBER: _ClassVar[int]
     ANSWER_WITHIN_SECONDS_FIELD_NUMBER: _ClassVar[int]
+    ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -152,9 +153,10 @@ class SetApprovalPolicyRequest(_message.Message):
     min_cost_usd: float
     min_iteration: int
     answer_within_seconds: int
+    all_namespaces: bool
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., answer_within_seconds: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., answer_within_seconds: _Optional[int] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetApprovalPolicyResponse(_message.Message):
     __slots__ = ()

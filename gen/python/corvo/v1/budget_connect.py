@@ -42,8 +42,8 @@ class BudgetService(Protocol):
     Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
     async def list_budgets(self, request: ListBudgetsRequest, ctx: RequestContext[ListBudgetsRequest, ListBudgetsResponse], /) -> ListBudgetsResponse:
         """
@@ -166,8 +166,8 @@ class BudgetServiceClient(ConnectClient):
     Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
     def __init__(
         self,
@@ -324,8 +324,8 @@ class BudgetServiceSync(Protocol):
     Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
     def list_budgets(self, request: ListBudgetsRequest, ctx: RequestContext[ListBudgetsRequest, ListBudgetsResponse], /) -> ListBudgetsResponse:
         """
@@ -446,8 +446,8 @@ class BudgetServiceClientSync(ConnectClientSync):
     Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
     def __init__(
         self,

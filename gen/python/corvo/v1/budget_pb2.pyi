@@ -64,6 +64,7 @@ class SetBudgetRequest(_message.Message):
     ON_EXCEED_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     scope: str
     target: str
@@ -72,8 +73,9 @@ class SetBudgetRequest(_message.Message):
     on_exceed: str
     request_id: str
     namespace: str
+    all_namespaces: bool
     validate_only: bool
-    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetBudgetResponse(_message.Message):
     __slots__ = ()
@@ -87,13 +89,15 @@ class DeleteBudgetRequest(_message.Message):
     TARGET_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     scope: str
     target: str
     request_id: str
     namespace: str
+    all_namespaces: bool
     validate_only: bool
-    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteBudgetResponse(_message.Message):
     __slots__ = ()

@@ -29,8 +29,8 @@ class BudgetServiceStub:
     """Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
 
     def __init__(self, channel):
@@ -70,8 +70,8 @@ class BudgetServiceServicer:
     """Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
 
     def ListBudgets(self, request, context):
@@ -153,8 +153,8 @@ class BudgetService:
     """Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
     acknowledgements and heartbeats.
 
-    A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-    without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+    A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+    budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
     """
 
     @staticmethod

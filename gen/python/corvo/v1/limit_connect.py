@@ -85,7 +85,8 @@ class LimitService(Protocol):
 
     async def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+        limit lets the next job start immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -395,7 +396,8 @@ class LimitServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+        limit lets the next job start immediately.
         """
         return await self.execute_unary(
             request=request,
@@ -485,7 +487,8 @@ class LimitServiceSync(Protocol):
 
     def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+        limit lets the next job start immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -793,7 +796,8 @@ class LimitServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+        limit lets the next job start immediately.
         """
         return self.execute_unary(
             request=request,

@@ -132,7 +132,8 @@ class LimitServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeLimitKey(self, request, context):
-        """Resumes a key that was paused by an operator or by a worker's report.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+        limit lets the next job start immediately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -50,8 +50,8 @@ class WebhookService(Protocol):
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
     async def list_webhooks(self, request: ListWebhooksRequest, ctx: RequestContext[ListWebhooksRequest, ListWebhooksResponse], /) -> ListWebhooksResponse:
         """
@@ -198,8 +198,8 @@ class WebhookServiceClient(ConnectClient):
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
     def __init__(
         self,
@@ -384,8 +384,8 @@ class WebhookServiceSync(Protocol):
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
     def list_webhooks(self, request: ListWebhooksRequest, ctx: RequestContext[ListWebhooksRequest, ListWebhooksResponse], /) -> ListWebhooksResponse:
         """
@@ -530,8 +530,8 @@ class WebhookServiceClientSync(ConnectClientSync):
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
     def __init__(
         self,

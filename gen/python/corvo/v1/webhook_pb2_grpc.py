@@ -37,8 +37,8 @@ class WebhookServiceStub:
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
 
     def __init__(self, channel):
@@ -91,8 +91,8 @@ class WebhookServiceServicer:
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
 
     def ListWebhooks(self, request, context):
@@ -193,8 +193,8 @@ class WebhookService:
     HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
     `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 
-    A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-    without selecting another namespace, it receives the events of all namespaces.
+    A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+    `all_namespaces`.
     """
 
     @staticmethod

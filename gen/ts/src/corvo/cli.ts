@@ -24,6 +24,7 @@ export const methods = {
     {"name":"min_cost_usd","kind":"number","optional":true,"min":0,"help":["A condition that matches once the job has cost at least this many US dollars, including the current iteration."]},
     {"name":"min_iteration","kind":"integer","min":0,"help":["A condition that matches once the job has reached this iteration.","The default, 0, turns the condition off."]},
     {"name":"answer_within_seconds","kind":"seconds","min":0,"max":2592000,"help":["How many seconds a reviewer has to approve or reject a job that this policy holds.","The dashboard's inbox shows the remaining time, and the job stays held if the time runs out.","The default, 0, means no deadline."]},
+    {"name":"all_namespaces","kind":"bool","help":["Applies the policy to the jobs of all namespaces.","Only an admin of the default namespace can do this."]},
   ]},
   deleteApprovalPolicy: {"routes":[{"verb":"DELETE","path":"/api/v1/approval-policies/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the policy."]},
@@ -371,12 +372,14 @@ export const methods = {
     {"name":"daily_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per UTC day.","You must set this flag, {per_job_usd} or both."]},
     {"name":"per_job_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per job.","You must set this flag, {daily_usd} or both."]},
     {"name":"on_exceed","kind":"text","words":["hold","reject","alert_only"],"help":["What happens when the budget is exceeded: hold (the default) holds jobs, reject rejects requests, and alert_only only emits an event."]},
-    {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is your own namespace, or the whole server if you are an admin of default and have not selected another namespace."]},
+    {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is the request's namespace.","If an admin of default omits it and names a queue such as acme::mail, the budget belongs to the server, so that namespace cannot change it."]},
+    {"name":"all_namespaces","kind":"bool","help":["Selects the global or tag budget that all namespaces share.","Only an admin of the default namespace can do this, and only on a server with one shard."]},
   ]},
   deleteBudget: {"routes":[{"verb":"DELETE","path":"/api/v1/budgets/{scope}/{target}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"scope","kind":"text","help":["Which jobs the budget covers: the jobs in one queue, the jobs with one tag, or all jobs (global)."]},
     {"name":"target","kind":"text","help":["The queue name for the queue scope, the tag as key:value or key=value for the tag scope, or * for the global scope."]},
-    {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is your own namespace, or the whole server if you are an admin of default and have not selected another namespace."]},
+    {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is the request's namespace.","If an admin of default omits it and names a queue such as acme::mail, the budget belongs to the server, so that namespace cannot change it."]},
+    {"name":"all_namespaces","kind":"bool","help":["Selects the global or tag budget that all namespaces share.","Only an admin of the default namespace can do this, and only on a server with one shard."]},
   ]},
   getUsageSummary: {"routes":[{"verb":"GET","path":"/api/v1/usage/summary","hasBody":false}],"isRead":true,"rowsField":"groups","fields":[
     {"name":"period","kind":"text","help":["How far back to look, for example 90m, 24h or 7d.","The default is 24h.","Corvo keeps usage by the minute for 25 hours, by the hour for 35 days, and by the day after that.","The start of the period is rounded down accordingly."]},
@@ -709,6 +712,7 @@ export const methods = {
     {"name":"retry_limit","kind":"integer","max":100,"help":["The maximum number of delivery attempts per event.","The default is 3."]},
     {"name":"queues","kind":"text","repeated":true,"help":["Sends only the events from these queues.","By default the webhook receives events from all queues."]},
     {"name":"generate_secret","kind":"bool","help":["Makes the server generate a signing secret and return it in the response."]},
+    {"name":"all_namespaces","kind":"bool","help":["Makes a new webhook receive the events of all namespaces.","Only an admin of the default namespace can do this.","An update never changes which namespaces a webhook covers."]},
   ]},
   deleteWebhook: {"routes":[{"verb":"DELETE","path":"/api/v1/webhooks/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","required":true,"help":["The ID of the webhook."]},

@@ -251,7 +251,7 @@ class Agents(Calls):
         result: builtins.list[PolicyInfo] = [decode_policy_info(item) for item in response.policies]
         return result
 
-    async def add_policy(self, name: str, *, mode: Literal["any", "all"] | None = None, enabled: bool | None = None, queue: str | None = None, tags: Mapping[str, str] | None = None, min_cost_usd: float | None = None, min_iteration: int | None = None, answer_within: Duration | None = None, request_id: str | None = None) -> PolicyInfo:
+    async def add_policy(self, name: str, *, mode: Literal["any", "all"] | None = None, enabled: bool | None = None, queue: str | None = None, tags: Mapping[str, str] | None = None, min_cost_usd: float | None = None, min_iteration: int | None = None, answer_within: Duration | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> PolicyInfo:
         """Creates an approval policy, which holds matching agent jobs until a person approves them. Each call
         creates a new policy, even if the name is already in use.
 
@@ -270,6 +270,8 @@ class Agents(Calls):
             answer_within: How long a reviewer has to approve or reject a job that this policy holds. The
                 dashboard's inbox shows the remaining time, and the job stays held if the time runs out. The
                 default, 0, means no deadline. The longest allowed duration is 30 days.
+            all_namespaces: Applies the policy to the jobs of all namespaces. Only an admin of the `default`
+                namespace can do this.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -285,6 +287,7 @@ class Agents(Calls):
             min_cost_usd=min_cost_usd,
             min_iteration=None if min_iteration is None else convert.whole("min_iteration", min_iteration, 0, 2147483647),
             answer_within_seconds=None if answer_within is None else convert.duration_in("answer_within", answer_within, 1),
+            all_namespaces=all_namespaces,
         )
         response = await self._change(request, agent_pb2.SetApprovalPolicyResponse, request_id)
         result: PolicyInfo = decode_policy_info(response.policy)
@@ -1166,7 +1169,8 @@ class Limits(Calls):
         return result
 
     async def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
+        its rate limit lets the next job start immediately.
 
         Args:
             name: The name of the limit.
@@ -1352,7 +1356,7 @@ class Webhooks(Calls):
         result: builtins.list[WebhookInfo] = [decode_webhook_info(item) for item in response.webhooks]
         return result
 
-    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
         default, except for the secret. A new webhook receives only events that happen after it was created.
 
@@ -1374,6 +1378,8 @@ class Webhooks(Calls):
             queues: Sends only the events from these queues. By default the webhook receives events from all
                 queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
+            all_namespaces: Makes a new webhook receive the events of all namespaces. Only an admin of the
+                `default` namespace can do this. An update never changes which namespaces a webhook covers.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -1386,6 +1392,7 @@ class Webhooks(Calls):
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             generate_secret=generate_secret,
+            all_namespaces=all_namespaces,
         )
         response = await self._change(request, webhook_pb2.SetWebhookResponse, request_id)
         result: SavedWebhook = decode_saved_webhook(response)
@@ -2149,7 +2156,7 @@ class SyncAgents(SyncCalls):
         """
         return run(self._calls.policies())
 
-    def add_policy(self, name: str, *, mode: Literal["any", "all"] | None = None, enabled: bool | None = None, queue: str | None = None, tags: Mapping[str, str] | None = None, min_cost_usd: float | None = None, min_iteration: int | None = None, answer_within: Duration | None = None, request_id: str | None = None) -> PolicyInfo:
+    def add_policy(self, name: str, *, mode: Literal["any", "all"] | None = None, enabled: bool | None = None, queue: str | None = None, tags: Mapping[str, str] | None = None, min_cost_usd: float | None = None, min_iteration: int | None = None, answer_within: Duration | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> PolicyInfo:
         """Creates an approval policy, which holds matching agent jobs until a person approves them. Each call
         creates a new policy, even if the name is already in use.
 
@@ -2168,13 +2175,15 @@ class SyncAgents(SyncCalls):
             answer_within: How long a reviewer has to approve or reject a job that this policy holds. The
                 dashboard's inbox shows the remaining time, and the job stays held if the time runs out. The
                 default, 0, means no deadline. The longest allowed duration is 30 days.
+            all_namespaces: Applies the policy to the jobs of all namespaces. Only an admin of the `default`
+                namespace can do this.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
             The policy that was created.
         """
-        return run(self._calls.add_policy(name, mode=mode, enabled=enabled, queue=queue, tags=tags, min_cost_usd=min_cost_usd, min_iteration=min_iteration, answer_within=answer_within, request_id=request_id))
+        return run(self._calls.add_policy(name, mode=mode, enabled=enabled, queue=queue, tags=tags, min_cost_usd=min_cost_usd, min_iteration=min_iteration, answer_within=answer_within, all_namespaces=all_namespaces, request_id=request_id))
 
     def delete_policy(self, policy_id: str, *, request_id: str | None = None) -> None:
         """Deletes an approval policy. Jobs that the policy has already held stay held.
@@ -2788,7 +2797,8 @@ class SyncLimits(SyncCalls):
         return run(self._calls.pause(name, key, duration=duration, request_id=request_id))
 
     def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
+        its rate limit lets the next job start immediately.
 
         Args:
             name: The name of the limit.
@@ -2920,7 +2930,7 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.list())
 
-    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
         default, except for the secret. A new webhook receives only events that happen after it was created.
 
@@ -2942,10 +2952,12 @@ class SyncWebhooks(SyncCalls):
             queues: Sends only the events from these queues. By default the webhook receives events from all
                 queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
+            all_namespaces: Makes a new webhook receive the events of all namespaces. Only an admin of the
+                `default` namespace can do this. An update never changes which namespaces a webhook covers.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set(url, id=id, events=events, secret=secret, enabled=enabled, retry_limit=retry_limit, queues=queues, generate_secret=generate_secret, request_id=request_id))
+        return run(self._calls.set(url, id=id, events=events, secret=secret, enabled=enabled, retry_limit=retry_limit, queues=queues, generate_secret=generate_secret, all_namespaces=all_namespaces, request_id=request_id))
 
     def delete(self, webhook_id: str, *, request_id: str | None = None) -> None:
         """Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not

@@ -479,6 +479,79 @@ func (x *Lineage) GetMaxCostNanos() float64 {
 	return 0
 }
 
+// A `Lineage` as an export has it, which does not depend on the server or the namespace.
+type ExportedLineage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The IDs of the unfinished ancestors, outermost first.
+	Ancestors []string `protobuf:"bytes,1,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
+	// The names of the ancestors' queues, without their namespace.
+	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
+	// The same as `Lineage.tags`.
+	Tags []string `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`
+	// The lowest `max_cost_usd` of the ancestors, or 0 if none of them has one.
+	MaxCostUsd    float64 `protobuf:"fixed64,4,opt,name=max_cost_usd,json=maxCostUsd,proto3" json:"max_cost_usd,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportedLineage) Reset() {
+	*x = ExportedLineage{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportedLineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportedLineage) ProtoMessage() {}
+
+func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportedLineage.ProtoReflect.Descriptor instead.
+func (*ExportedLineage) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ExportedLineage) GetAncestors() []string {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
+func (x *ExportedLineage) GetQueues() []string {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+func (x *ExportedLineage) GetTags() []string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *ExportedLineage) GetMaxCostUsd() float64 {
+	if x != nil {
+		return x.MaxCostUsd
+	}
+	return 0
+}
+
 // One iteration of an agent job, from its ack.
 type IterationRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -504,7 +577,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -516,7 +589,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -529,7 +602,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -611,7 +684,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +696,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +709,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -733,7 +806,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +818,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +831,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -900,7 +973,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +985,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +998,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -991,7 +1064,13 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tancestors\x18\x01 \x03(\x01R\tancestors\x12\x16\n" +
 	"\x06queues\x18\x02 \x03(\tR\x06queues\x12\x12\n" +
 	"\x04tags\x18\x03 \x03(\tR\x04tags\x12$\n" +
-	"\x0emax_cost_nanos\x18\x04 \x01(\x01R\fmaxCostNanos\"\xff\x01\n" +
+	"\x0emax_cost_nanos\x18\x04 \x01(\x01R\fmaxCostNanos\"}\n" +
+	"\x0fExportedLineage\x12\x1c\n" +
+	"\tancestors\x18\x01 \x03(\tR\tancestors\x12\x16\n" +
+	"\x06queues\x18\x02 \x03(\tR\x06queues\x12\x12\n" +
+	"\x04tags\x18\x03 \x03(\tR\x04tags\x12 \n" +
+	"\fmax_cost_usd\x18\x04 \x01(\x01R\n" +
+	"maxCostUsd\"\xff\x01\n" +
 	"\x0fIterationRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1c\n" +
 	"\titeration\x18\x02 \x01(\rR\titeration\x12\x16\n" +
@@ -1051,22 +1130,23 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
 	(*Descendants)(nil),     // 1: corvo.internal.v1.Descendants
 	(*HoldList)(nil),        // 2: corvo.internal.v1.HoldList
 	(*Lineage)(nil),         // 3: corvo.internal.v1.Lineage
-	(*IterationRecord)(nil), // 4: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 5: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 6: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 7: corvo.internal.v1.OwnedRecord
-	(*v1.Hold)(nil),         // 8: corvo.v1.Hold
+	(*ExportedLineage)(nil), // 4: corvo.internal.v1.ExportedLineage
+	(*IterationRecord)(nil), // 5: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 6: corvo.internal.v1.JobFailure
+	(*ArchivedJob)(nil),     // 7: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 8: corvo.internal.v1.OwnedRecord
+	(*v1.Hold)(nil),         // 9: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	5, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	8, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	7, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	6, // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	9, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	8, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
 	3, // [3:3] is the sub-list for method output_type
 	3, // [3:3] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
@@ -1085,7 +1165,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -76,7 +76,8 @@ type LimitServiceClient interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+	// limit lets the next job start immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
@@ -218,7 +219,8 @@ type LimitServiceHandler interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+	// limit lets the next job start immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.

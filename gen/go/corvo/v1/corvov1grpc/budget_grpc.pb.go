@@ -37,8 +37,8 @@ const (
 // Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
 // acknowledgements and heartbeats.
 //
-// A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-// without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+// A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+// budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
 type BudgetServiceClient interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
@@ -121,8 +121,8 @@ func (c *budgetServiceClient) GetBillingSummary(ctx context.Context, in *GetBill
 // Sets spending limits and reports on usage. Corvo calculates costs from the `usage` that workers send with
 // acknowledgements and heartbeats.
 //
-// A budget in a namespace applies only to that namespace's jobs. If an admin of the `default` namespace sets a budget
-// without selecting another namespace, it applies to the whole server, in addition to each namespace's own budgets.
+// A budget in a namespace applies only to that namespace's jobs. An admin of the `default` namespace can also set a
+// budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
 type BudgetServiceServer interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.

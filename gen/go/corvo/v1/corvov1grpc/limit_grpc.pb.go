@@ -57,7 +57,8 @@ type LimitServiceClient interface {
 	SetLimitKey(ctx context.Context, in *SetLimitKeyRequest, opts ...grpc.CallOption) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(ctx context.Context, in *PauseLimitKeyRequest, opts ...grpc.CallOption) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+	// limit lets the next job start immediately.
 	ResumeLimitKey(ctx context.Context, in *ResumeLimitKeyRequest, opts ...grpc.CallOption) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
@@ -176,7 +177,8 @@ type LimitServiceServer interface {
 	SetLimitKey(context.Context, *SetLimitKeyRequest) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *PauseLimitKeyRequest) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+	// limit lets the next job start immediately.
 	ResumeLimitKey(context.Context, *ResumeLimitKeyRequest) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.

@@ -46,8 +46,8 @@ const (
 // HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
 // `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 //
-// A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-// without selecting another namespace, it receives the events of all namespaces.
+// A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+// `all_namespaces`.
 type WebhookServiceClient interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(ctx context.Context, in *ListWebhooksRequest, opts ...grpc.CallOption) (*ListWebhooksResponse, error)
@@ -149,8 +149,8 @@ func (c *webhookServiceClient) TestWebhook(ctx context.Context, in *TestWebhookR
 // HMAC-SHA256 of the body. To let you detect replayed requests, Corvo also sends the Standard Webhooks headers
 // `webhook-id`, `webhook-timestamp` and `webhook-signature`.
 //
-// A webhook receives only the events of its own namespace. If an admin of the `default` namespace creates a webhook
-// without selecting another namespace, it receives the events of all namespaces.
+// A webhook receives only the events of its own namespace, unless an admin of the `default` namespace creates it with
+// `all_namespaces`.
 type WebhookServiceServer interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *ListWebhooksRequest) (*ListWebhooksResponse, error)

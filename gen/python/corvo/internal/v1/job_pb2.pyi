@@ -92,6 +92,18 @@ class Lineage(_message.Message):
     max_cost_nanos: float
     def __init__(self, ancestors: _Optional[_Iterable[float]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_nanos: _Optional[float] = ...) -> None: ...
 
+class ExportedLineage(_message.Message):
+    __slots__ = ()
+    ANCESTORS_FIELD_NUMBER: _ClassVar[int]
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    TAGS_FIELD_NUMBER: _ClassVar[int]
+    MAX_COST_USD_FIELD_NUMBER: _ClassVar[int]
+    ancestors: _containers.RepeatedScalarFieldContainer[str]
+    queues: _containers.RepeatedScalarFieldContainer[str]
+    tags: _containers.RepeatedScalarFieldContainer[str]
+    max_cost_usd: float
+    def __init__(self, ancestors: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_usd: _Optional[float] = ...) -> None: ...
+
 class IterationRecord(_message.Message):
     __slots__ = ()
     ID_FIELD_NUMBER: _ClassVar[int]

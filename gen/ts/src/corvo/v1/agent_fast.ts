@@ -534,6 +534,7 @@ export class SetApprovalPolicyRequestReader extends Reader {
   hasMinCostUsd = false;
   minIteration = 0;
   answerWithinSeconds = 0;
+  allNamespaces = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -561,6 +562,7 @@ export class SetApprovalPolicyRequestReader extends Reader {
     this.hasMinCostUsd = false;
     this.minIteration = 0;
     this.answerWithinSeconds = 0;
+    this.allNamespaces = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -769,10 +771,26 @@ export class SetApprovalPolicyRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
-        case 190: {
+        case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.allNamespaces = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.allNamespaces = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -806,6 +824,7 @@ export const SetApprovalPolicyRequestTag = {
   minCostUsd: 809,
   minIteration: 816,
   answerWithinSeconds: 824,
+  allNamespaces: 904,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -822,6 +841,7 @@ export interface SetApprovalPolicyRequestInit {
   minCostUsd?: number;
   minIteration?: number;
   answerWithinSeconds?: number;
+  allNamespaces?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -839,6 +859,7 @@ export function encodeSetApprovalPolicyRequest(w: Writer, init: SetApprovalPolic
   if (init.minIteration !== undefined && init.minIteration !== 0) putInt32(w, 816, init.minIteration);
   if (init.answerWithinSeconds !== undefined && init.answerWithinSeconds !== 0) putInt32(w, 824, init.answerWithinSeconds);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

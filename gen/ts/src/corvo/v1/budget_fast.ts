@@ -351,6 +351,7 @@ export class SetBudgetRequestReader extends Reader {
   requestIdEnd = 0;
   namespaceStart = 0;
   namespaceEnd = 0;
+  allNamespaces = false;
   validateOnly = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -372,6 +373,7 @@ export class SetBudgetRequestReader extends Reader {
     this.requestIdEnd = 0;
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
+    this.allNamespaces = false;
     this.validateOnly = false;
     let seen = 0;
     let pos = start;
@@ -505,10 +507,26 @@ export class SetBudgetRequestReader extends Reader {
           this.namespaceEnd = pos += n;
           break;
         }
-        case 190: {
+        case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.allNamespaces = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.allNamespaces = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -539,6 +557,7 @@ export const SetBudgetRequestTag = {
   onExceed: 42,
   requestId: 882,
   namespace: 898,
+  allNamespaces: 904,
   validateOnly: 1520,
 } as const;
 
@@ -551,6 +570,7 @@ export interface SetBudgetRequestInit {
   onExceed?: string | Uint8Array;
   requestId?: string | Uint8Array;
   namespace?: string | Uint8Array;
+  allNamespaces?: boolean;
   validateOnly?: boolean;
 }
 
@@ -563,6 +583,7 @@ export function encodeSetBudgetRequest(w: Writer, init: SetBudgetRequestInit): v
   if (init.onExceed !== undefined && init.onExceed.length > 0) putStringOrBytes(w, 42, init.onExceed);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 898, init.namespace);
+  if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -576,6 +597,7 @@ export class DeleteBudgetRequestReader extends Reader {
   requestIdEnd = 0;
   namespaceStart = 0;
   namespaceEnd = 0;
+  allNamespaces = false;
   validateOnly = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -591,6 +613,7 @@ export class DeleteBudgetRequestReader extends Reader {
     this.requestIdEnd = 0;
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
+    this.allNamespaces = false;
     this.validateOnly = false;
     let seen = 0;
     let pos = start;
@@ -686,10 +709,26 @@ export class DeleteBudgetRequestReader extends Reader {
           this.namespaceEnd = pos += n;
           break;
         }
-        case 190: {
+        case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.allNamespaces = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.allNamespaces = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -717,6 +756,7 @@ export const DeleteBudgetRequestTag = {
   target: 18,
   requestId: 882,
   namespace: 898,
+  allNamespaces: 904,
   validateOnly: 1520,
 } as const;
 
@@ -726,6 +766,7 @@ export interface DeleteBudgetRequestInit {
   target?: string | Uint8Array;
   requestId?: string | Uint8Array;
   namespace?: string | Uint8Array;
+  allNamespaces?: boolean;
   validateOnly?: boolean;
 }
 
@@ -735,5 +776,6 @@ export function encodeDeleteBudgetRequest(w: Writer, init: DeleteBudgetRequestIn
   if (init.target !== undefined && init.target.length > 0) putStringOrBytes(w, 18, init.target);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 898, init.namespace);
+  if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }

@@ -160,6 +160,7 @@ export type LimitReport = Message<"corvo.v1.LimitReport"> & {
   /**
    * The attempt's real cost, such as the tokens that a model used. The key's rate limit is corrected by the difference
    * from the cost that was charged at the start. The real cost can be 0, and does not affect the concurrency limit.
+   * However high the cost is, it delays the key's next job by at most a day.
    *
    * @generated from field: optional uint32 cost = 2;
    */

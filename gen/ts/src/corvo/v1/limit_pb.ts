@@ -992,7 +992,8 @@ export const LimitService: GenService<{
     output: typeof PauseLimitKeyResponseSchema;
   },
   /**
-   * Resumes a key that was paused by an operator or by a worker's report.
+   * Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
+   * limit lets the next job start immediately.
    *
    * @generated from rpc corvo.v1.LimitService.ResumeLimitKey
    */

@@ -322,7 +322,7 @@ export type StepOutcome = Message<"corvo.v1.StepOutcome"> & {
 
   /**
    * The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
-   * this field, the step's whole reservation is charged.
+   * this field, or report tokens without a cost, the step's whole reservation is charged.
    *
    * @generated from field: corvo.v1.UsageReport usage = 4;
    */

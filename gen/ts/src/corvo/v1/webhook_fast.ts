@@ -27,6 +27,7 @@ export class SetWebhookRequestReader extends Reader {
   queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   generateSecret = false;
+  allNamespaces = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -49,6 +50,7 @@ export class SetWebhookRequestReader extends Reader {
     this.retryLimit = 0;
     this.queuesCount = 0;
     this.generateSecret = false;
+    this.allNamespaces = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -239,10 +241,26 @@ export class SetWebhookRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
-        case 190: {
+        case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.allNamespaces = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.allNamespaces = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 190: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -274,6 +292,7 @@ export const SetWebhookRequestTag = {
   retryLimit: 48,
   queues: 58,
   generateSecret: 64,
+  allNamespaces: 904,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -288,6 +307,7 @@ export interface SetWebhookRequestInit {
   retryLimit?: number;
   queues?: readonly (string | Uint8Array)[];
   generateSecret?: boolean;
+  allNamespaces?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -303,6 +323,7 @@ export function encodeSetWebhookRequest(w: Writer, init: SetWebhookRequestInit):
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 58, one);
   if (init.generateSecret !== undefined && init.generateSecret) putBool(w, 64, init.generateSecret);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -1025,6 +1025,8 @@ export class EnqueueRequestReader extends Reader {
   scheduleSlotMsHi = -0;
   importedHoldStart = 0;
   importedHoldEnd = 0;
+  importedLineageStart = 0;
+  importedLineageEnd = 0;
   validateOnly = false;
   checkpointJsonStart = 0;
   checkpointJsonEnd = 0;
@@ -1116,6 +1118,8 @@ export class EnqueueRequestReader extends Reader {
     this.scheduleSlotMsHi = 0;
     this.importedHoldStart = 0;
     this.importedHoldEnd = 0;
+    this.importedLineageStart = 0;
+    this.importedLineageEnd = 0;
     this.validateOnly = false;
     this.checkpointJsonStart = 0;
     this.checkpointJsonEnd = 0;
@@ -1839,6 +1843,24 @@ export class EnqueueRequestReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
+        case 139: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedLineageEnd !== 0) this.hasUnknown = true;
+          this.importedLineageStart = pos;
+          this.importedLineageEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -1884,6 +1906,7 @@ export const EnqueueRequestTag = {
   scheduleId: 1034,
   scheduleSlotMs: 1040,
   importedHold: 1106,
+  importedLineage: 1114,
   validateOnly: 1520,
   checkpointJson: 890,
   parentId: 898,
@@ -1925,6 +1948,7 @@ export interface EnqueueRequestInit {
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
+  importedLineage?: string | Uint8Array;
   validateOnly?: boolean;
   checkpointJson?: string | Uint8Array;
   parentId?: string | Uint8Array;
@@ -2009,6 +2033,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
+  if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6531,6 +6556,8 @@ export class LifecycleEnqueueItemReader extends Reader {
   scheduleSlotMsHi = -0;
   importedHoldStart = 0;
   importedHoldEnd = 0;
+  importedLineageStart = 0;
+  importedLineageEnd = 0;
   validateOnly = false;
   chainStart = 0;
   chainEnd = 0;
@@ -6622,6 +6649,8 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.scheduleSlotMsHi = 0;
     this.importedHoldStart = 0;
     this.importedHoldEnd = 0;
+    this.importedLineageStart = 0;
+    this.importedLineageEnd = 0;
     this.validateOnly = false;
     this.chainStart = 0;
     this.chainEnd = 0;
@@ -7332,6 +7361,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
+        case 139: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.importedLineageEnd !== 0) this.hasUnknown = true;
+          this.importedLineageStart = pos;
+          this.importedLineageEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
@@ -7382,6 +7429,7 @@ export const LifecycleEnqueueItemTag = {
   scheduleId: 1034,
   scheduleSlotMs: 1040,
   importedHold: 1106,
+  importedLineage: 1114,
   validateOnly: 1520,
   chain: 930,
   chainId: 938,
@@ -7423,6 +7471,7 @@ export interface LifecycleEnqueueItemInit {
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
+  importedLineage?: string | Uint8Array;
   validateOnly?: boolean;
   chain?: ChainInit;
   chainId?: string | Uint8Array;
@@ -7502,6 +7551,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
+  if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
