@@ -71,9 +71,8 @@ describe.each(layouts)("$name", (layout) => {
     const [first, second] = [await worker.add("debt", { flow }), await worker.add("debt", { flow })];
     await worker.take("debt");
     await worker.post(`ack/${first}`, { limits: [{ name: "slow", cost: 1e9 }] });
-    expect((await worker.get(`jobs/${second}/explain`)).text).toContain("9999-12-31");
-    await acme.post("limits/slow/keys", { key: "k", rate: 0 });
-    await acme.post("limits/slow/keys", { key: "k" });
+    expect((await worker.get(`jobs/${second}/explain`)).text).toContain("has reached its rate");
+    expect((await acme.post("limits/slow/resume", { key: "k" })).status).toBe(200);
     expect((await worker.take("debt")).job_id).toBe(second);
   });
 

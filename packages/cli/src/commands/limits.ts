@@ -272,7 +272,7 @@ const pause = rpcCommand("pauseLimitKey", {
 
 const resume = rpcCommand("resumeLimitKey", {
   command: "resume <name>",
-  summary: "resume a key that an operator or a worker has paused",
+  summary: "resume a key that is paused, or that a high cost has blocked",
   examples: ["corvo limit resume tenant --key acme", "corvo limit resume tokens"],
   overrides: { key: keyFlag("resume") },
   success: (_, { request: { name, key } }) => `${keyText(name, key)}: resumed`,

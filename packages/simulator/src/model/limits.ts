@@ -130,10 +130,19 @@ export function stopSaving(state: State): void {
   }
 }
 
+/** Shortens a debt so that the key opens within this time, and returns how many whole units that has forgiven. */
+function forgive(key: Key, withinMs = 86_400_000): number {
+  const { rate, periodMs, burst } = capacityOf(key);
+  if (refillMs(key) <= withinMs) return 0;
+  const before = key.spent;
+  key.spent = (burst - 1) * periodMs + withinMs * rate;
+  return Math.floor((before - key.spent) / periodMs);
+}
+
 /** Makes an attempt cost this many units in total. The bucket never gets more than full. */
 function charge(use: Use, units: number): void {
   use.key.spent = Math.max(0, use.key.spent + (units - use.charged) * capacityOf(use.key).periodMs);
-  use.charged = units;
+  use.charged = units - forgive(use.key);
 }
 
 export function chargeStart(job: Job): void {
@@ -171,6 +180,7 @@ function edit(state: State, limit: Limit, change: () => void): void {
   change();
   for (const { key, before } of debts)
     if (key.spent > 0) key.spent = Math.ceil((key.spent * capacityOf(key).periodMs) / before.periodMs);
+  for (const { key } of debts) forgive(key);
   stopSaving(state);
 }
 
@@ -197,8 +207,10 @@ function changeKey(state: State, command: CommandOf<"setLimitKey" | "pauseLimitK
   const limit = limitNamed(state, state.namespace || "default", command.name);
   if (!limit) return notFound;
   const key = keyNamed(limit, command.key);
-  if (command.verb === "resumeLimitKey") key.pausedUntilMs = 0;
-  else if (command.verb === "pauseLimitKey")
+  if (command.verb === "resumeLimitKey") {
+    key.pausedUntilMs = 0;
+    forgive(key, 0);
+  } else if (command.verb === "pauseLimitKey")
     key.pausedUntilMs = Math.max(key.pausedUntilMs, state.nowMs + (command.durationMs || Infinity));
   else {
     const { concurrency, rate, periodMs, burst } = command;

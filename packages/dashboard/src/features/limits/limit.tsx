@@ -132,14 +132,16 @@ function Keys({ limit, only }: { limit: Limit; only: string }) {
 
   const menuOf = (edited: LimitKey): MenuItem[] => {
     const resume = calls.resumeKey(name, edited.key);
+    const resumeItem: MenuItem = {
+      label: "Resume",
+      icon: "resume",
+      call: resume,
+      act: () => void act(resume, { done: `Resumed ${keyName(edited.key)}` }),
+    };
     return [
+      ...(edited.state === LimitKeyState.RATE_LIMITED ? [resumeItem] : []),
       edited.state === LimitKeyState.PAUSED
-        ? {
-            label: "Resume",
-            icon: "resume",
-            call: resume,
-            act: () => void act(resume, { done: `Resumed ${keyName(edited.key)}` }),
-          }
+        ? resumeItem
         : {
             label: "Pause",
             icon: "pause",

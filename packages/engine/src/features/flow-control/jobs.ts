@@ -16,7 +16,7 @@ import { ownNameFor } from "../../core/tenant.js";
 import { holdJob } from "../../lifecycle/holds.js";
 import { none } from "./columns.js";
 import { joinGroup, leaveGroup } from "./groups.js";
-import { extendPause, findOrAddKey, refreshKey } from "./keys.js";
+import { blockedMsMax, chargeUse, extendPause, findOrAddKey, refreshKey } from "./keys.js";
 import { ensureScheduler, leaveState } from "./scheduler.js";
 import { type FlowState, flowOf, type Limit, unitsMax } from "./state.js";
 import { usesMax } from "./tree.js";
@@ -25,9 +25,6 @@ const storedRequest = new EnqueueRequestReader();
 const flowReader = new FlowReader();
 const useReader = new LimitUseReader();
 const reportReader = new LimitReportReader();
-
-/** A worker can pause a key for at most a day. */
-const pauseMsMax = 86_400_000;
 
 function readFlow(r: EnqueueRequestReader): FlowReader {
   return flowReader.read(r.buf, r.flowStart, r.flowEnd);
@@ -221,9 +218,7 @@ export function recordReports(s: State, row: number, reports: Reports): void {
     const use = findReportedUse(flow, row, reports, i)!;
     const key = uses.key.get(use);
     const { hasCost, cost, pauseMs } = reportReader;
-    const charged = uses.charged.get(use);
-    if (hasCost) uses.charged.set(use, Math.min(cost, unitsMax));
-    if (pauseMs > 0) extendPause(flow, key, s.logTimeMs + Math.min(pauseMs, pauseMsMax), false);
-    refreshKey(flow, key, uses.charged.get(use) - charged);
+    if (pauseMs > 0) extendPause(flow, key, s.logTimeMs + Math.min(pauseMs, blockedMsMax), false);
+    chargeUse(flow, use, hasCost ? Math.min(cost, unitsMax) : uses.charged.get(use));
   }
 }

@@ -7,6 +7,9 @@ import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { type Capacity, capacityWithDefaults, type FlowState, type Limit } from "./state.js";
 
+/** A job's cost or a worker's pause blocks a key for at most a day. */
+export const blockedMsMax = 86_400_000;
+
 /** Returns a key's row, and adds it if needed. Call `refreshKey` on a key that may remain without jobs. */
 export function findOrAddKey(flow: FlowState, limit: Limit, name: Uint8Array, start = 0, end = name.length): number {
   const { keys } = flow;
@@ -55,11 +58,48 @@ export function hasRoom({ concurrency }: Capacity, unitsUsed: number, cost: numb
 }
 
 /** Returns a key's debt at this time, in units times the period of `capacity`. */
-export function debtOf({ keys }: FlowState, key: number, { rate, periodMs }: Capacity, nowMs: number): number {
+export function debtOf({ keys }: FlowState, key: number, capacity: Capacity, nowMs: number): number {
+  const { rate, periodMs } = capacity;
   if (rate === 0 || keys.debt.get(key) === 0) return 0;
   const debt = Math.max(0, keys.debt.get(key) - (nowMs - keys.debtAtMs.get(key)) * keys.debtRate.get(key));
   const debtPeriodMs = keys.debtPeriodMs.get(key);
-  return debtPeriodMs === periodMs ? debt : Math.ceil((debt * periodMs) / debtPeriodMs);
+  const converted = debtPeriodMs === periodMs ? debt : Math.ceil((debt * periodMs) / debtPeriodMs);
+  return Math.min(converted, debtLasting(capacity, blockedMsMax));
+}
+
+/** Returns the debt with which a token bucket needs this long until it has one unit. */
+function debtLasting({ rate, periodMs, burst }: Capacity, ms: number): number {
+  return Math.max(0, (burst - 1) * periodMs + rate * ms);
+}
+
+/**
+ * Makes an attempt cost this many units in total. Units beyond the largest debt do not count as charged, because
+ * refunding them later would erase what other jobs have used.
+ */
+export function chargeUse(flow: FlowState, use: number, cost: number): void {
+  const { uses } = flow;
+  const key = uses.key.get(use);
+  const capacity = capacityOf(flow, key);
+  const room = debtLasting(capacity, blockedMsMax) - debtOf(flow, key, capacity, flow.s.logTimeMs);
+  const roomInUnits = capacity.rate === 0 ? Infinity : Math.ceil(room / capacity.periodMs);
+  const units = Math.min(cost - uses.charged.get(use), roomInUnits);
+  uses.charged.set(use, uses.charged.get(use) + units);
+  refreshKey(flow, key, units);
+}
+
+/** Ends a key's pause, and forgives as much of its debt as the next job needs to start. Call `refreshKey` afterwards. */
+export function resumeKey(flow: FlowState, key: number): void {
+  const capacity = capacityOf(flow, key);
+  setPause(flow, key, 0, false);
+  setDebt(flow, key, capacity, Math.min(debtOf(flow, key, capacity, flow.s.logTimeMs), debtLasting(capacity, 0)));
+}
+
+function setDebt({ s, keys }: FlowState, key: number, { rate, periodMs }: Capacity, debt: number): void {
+  keys.debt.set(key, debt);
+  if (debt === 0) return;
+  keys.debtAtMs.set(key, s.logTimeMs);
+  keys.debtRate.set(key, rate);
+  keys.debtPeriodMs.set(key, periodMs);
 }
 
 /** Returns how long a token bucket with this debt needs until it has one unit. The result is 0 if it has one. */
@@ -81,13 +121,9 @@ export function refreshKey(flow: FlowState, key: number, units = 0): void {
     keys.moveToEnd(key); // This keeps the outdated keys at the start of the list, where `applyChanges` finds them.
   }
 
-  const debt = Math.max(0, debtOf(flow, key, capacity, nowMs) + units * capacity.periodMs);
-  keys.debt.set(key, debt);
-  if (debt > 0) {
-    keys.debtAtMs.set(key, nowMs);
-    keys.debtRate.set(key, capacity.rate);
-    keys.debtPeriodMs.set(key, capacity.periodMs);
-  }
+  const owed = debtOf(flow, key, capacity, nowMs) + units * capacity.periodMs;
+  const debt = Math.max(0, Math.min(owed, debtLasting(capacity, blockedMsMax)));
+  setDebt(flow, key, capacity, debt);
   if (keys.pausedUntilMs.get(key) !== 0 && keys.pausedUntilMs.get(key) <= nowMs) setPause(flow, key, 0, false);
   const pausedUntilMs = keys.pausedUntilMs.get(key);
   const savingFor = keys.savingFor.get(key);
@@ -128,7 +164,7 @@ function removeKey(flow: FlowState, key: number): void {
 }
 
 /** Sets or removes a key's pause. Call `refreshKey` afterwards. */
-export function setPause(flow: FlowState, key: number, untilMs: number, isByOperator: boolean): void {
+function setPause(flow: FlowState, key: number, untilMs: number, isByOperator: boolean): void {
   const { keys } = flow;
   const before = settingsOfKey(flow, key);
   keys.pausedUntilMs.set(key, untilMs);

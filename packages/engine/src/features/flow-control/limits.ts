@@ -30,7 +30,7 @@ import {
   hasOwnCapacity,
   msUntilUnit,
   refreshKey,
-  setPause,
+  resumeKey,
   settingsOfKey,
 } from "./keys.js";
 import { quotasOfOthers, rankByPending, settingsRefusal } from "./settings.js";
@@ -82,7 +82,7 @@ export const limitCommands = [
     return changeKey(s, findLimit(s, s.tenant, name), key, true, (row) => extendPause(flowOf(s), row, untilMs, true));
   }),
   command(method.resumeLimitKey, (s, { name, key }) =>
-    changeKey(s, findLimit(s, s.tenant, name), key, false, (row) => setPause(flowOf(s), row, 0, false)),
+    changeKey(s, findLimit(s, s.tenant, name), key, false, (row) => resumeKey(flowOf(s), row)),
   ),
 ];
 
@@ -254,9 +254,6 @@ function describeKey(flow: FlowState, tenant: Tenant, key: number, nowMs: number
   };
 }
 
-/** The latest time that a timestamp can show, which is the end of the year 9999. A huge debt can last longer. */
-const latestMs = 253_402_300_799_000;
-
 /** Returns when a key's pause and rate limit both let jobs start, or undefined if the key is not waiting for a time. */
 export function opensAtMs(flow: FlowState, key: number, nowMs: number): number | undefined {
   const { keys } = flow;
@@ -264,7 +261,7 @@ export function opensAtMs(flow: FlowState, key: number, nowMs: number): number |
   if (state === LimitKeyState.OPEN || state === LimitKeyState.FULL || keys.timerMs.get(key) === 0) return undefined;
   const capacity = capacityOf(flow, key);
   const waitMs = msUntilUnit(capacity, debtOf(flow, key, capacity, nowMs));
-  return Math.min(Math.max(keys.timerMs.get(key), waitMs === 0 ? 0 : nowMs + waitMs), latestMs);
+  return Math.max(keys.timerMs.get(key), waitMs === 0 ? 0 : nowMs + waitMs);
 }
 
 /** At most this many of a key's running jobs are searched for those that the caller may see. */

@@ -17,7 +17,7 @@ import { priorities, type Queue, type QueueScheduler, schedulerFlag, schedulerLi
 import { Hashed } from "../../core/tables/rolling-hash.js";
 import { none } from "./columns.js";
 import { DryRun } from "./demand.js";
-import { capacityOf, hasRoom, refreshKey } from "./keys.js";
+import { capacityOf, chargeUse, hasRoom, refreshKey } from "./keys.js";
 import { type FlowState, flowOf } from "./state.js";
 
 const gateKind = 2;
@@ -212,8 +212,8 @@ export class Scheduler implements QueueScheduler {
       limit.unitsUsed += cost;
       keys.unitsUsed.set(key, keys.unitsUsed.get(key) + cost);
       flow.holders.append(key, use);
-      uses.charged.set(use, cost);
-      refreshKey(flow, key, cost);
+      uses.charged.set(use, 0);
+      chargeUse(flow, use, cost);
     }
     const group = tickets.group.get(ticket);
     groups.turn.set(group, this.takeTurn(groups.turn.get(group), groups.weight.get(group)));
