@@ -1,7 +1,9 @@
 // Exports the jobs and queues of a namespace as JSON.
+import { toJson } from "@bufbuild/protobuf";
 import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { copiedOptionsToJson, jobStateNames } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -138,9 +140,10 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosition">): string {
+function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosition" | "exportLineage">): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
+  const lineage = job.lineage && reads.exportLineage(job.lineage);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,
@@ -154,6 +157,7 @@ function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosi
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
     idempotency_key: job.idempotencyKey || undefined,
     parent_id: job.parentId === "" ? undefined : job.parentId,
+    lineage: lineage && toJson(ExportedLineageSchema, lineage, { useProtoFieldName: true }),
     batch_id: job.batchId || undefined,
     chain_id: job.chainId || undefined,
     chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),

@@ -1,6 +1,8 @@
 // Plans an import: which jobs of the file are imported, in which order, and how their relations to each other are
 // restored.
+import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import { copiedOptions } from "@corvo/engine";
+import { type ExportedLineage, ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Clock, limits } from "@corvo/protocol";
 import { type BudgetPart, outOfBudget, rejected, type Turn } from "@corvo/transport";
 import { type FileValue, invalid, type JsonFields } from "./import-file.js";
@@ -9,12 +11,14 @@ import { planBytesMax } from "./shared.js";
 /** Memory of a related job, of an ID that it names, of a chain and of a sequence. The last three without their text. */
 const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176 };
 const onExitStep = -1;
+/** This is enough for the longest lineage, even if every character is escaped. */
+const lineageBytesMax = 160 * 1024;
 
 const jobFields = new Set([
   ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "idempotency_key"],
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),
-  ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason"],
+  ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "lineage"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
@@ -59,6 +63,17 @@ export class FileJob {
     const flow = await this.fields.given("flow")?.fields(flowFields);
     const sequence = await flow?.given("sequence")?.fields(sequenceFields);
     return sequence && JSON.stringify([this.fields.string("queue"), sequence.string("key")]);
+  }
+
+  lineage(): ExportedLineage | undefined {
+    const value = this.fields.given("lineage");
+    if (value === undefined) return undefined;
+    const json = value.parsed(lineageBytesMax) as JsonValue;
+    try {
+      return fromJson(ExportedLineageSchema, json);
+    } catch {
+      throw value.wrong("is invalid. Leave it as it was exported, or remove it");
+    }
   }
 
   dependencies(): Promise<string[]> {
@@ -200,7 +215,8 @@ export class ImportPlan {
   private async noteRelations(job: FileJob): Promise<void> {
     const { fields, value } = job;
     if (fields.string("queue") === "") throw invalid("queue is required for each job", `${value.field}.queue`);
-    const names = [fields.string("parent_id"), ...(await job.dependencies())].filter((id) => id !== "");
+    const ancestors = job.lineage()?.ancestors ?? [];
+    const names = [fields.string("parent_id"), ...ancestors, ...(await job.dependencies())].filter((id) => id !== "");
     for (const id of names) {
       this.hold(bytesOf.name + id.length, value);
       this.named.set(id, "absent");

@@ -1,8 +1,9 @@
 // Builds the enqueue requests for the jobs of an import, and collects warnings about what could not be imported as it
 // is.
-import { fromJson, type JsonValue, type MessageInitShape } from "@bufbuild/protobuf";
+import { fromJson, type JsonValue, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
+import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { FileValue, JsonFields } from "./import-file.js";
@@ -53,6 +54,7 @@ export class ImportRequests {
       checkpointJson: fields.given("checkpoint")?.document(limits.checkpointBytesMax),
       priority: priorityOf(fields),
       importedHold,
+      importedLineage: this.lineageOf(job),
       // A finished job has given its key up, and must not take it from the one that holds it now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       agent: await this.agentOf(job),
@@ -92,6 +94,17 @@ export class ImportRequests {
     if (typeof parent !== "string") return parent.newId ?? idToCome;
     if (isJobIdText(id)) this.warnings.add(parent === "later" ? "laterParent" : "parent", job.value.field);
     return id;
+  }
+
+  /** An ancestor that is not imported keeps its old ID, because it may still exist on this server. */
+  private lineageOf(job: FileJob): Uint8Array | undefined {
+    const lineage = job.lineage();
+    if (lineage === undefined) return undefined;
+    const ancestors = lineage.ancestors.map((id) => {
+      const ancestor = this.plan.find(job, id);
+      return typeof ancestor === "string" ? id : (ancestor.newId ?? idToCome);
+    });
+    return toBinary(ExportedLineageSchema, { ...lineage, ancestors });
   }
 
   /** Dependencies that were met are left out, unless they run again. */

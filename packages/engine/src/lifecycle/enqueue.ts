@@ -31,6 +31,7 @@ import { tenantOf, unknownNamespace } from "../core/tenant.js";
 import { isStoredUnchanged, writeRequest } from "../core/values.js";
 import { finish } from "./finish.js";
 import { holdJob } from "./holds.js";
+import { importLineage } from "./inheritance.js";
 import { countEnqueued } from "./statistics.js";
 
 /** The values of `corvo.v1.EnqueueOutcome`. */
@@ -180,6 +181,8 @@ function add(
   countJobMemory(s, row, 1);
   countEnqueued(s, queue);
   s.events.add(EventType.enqueued, seq, createdMs, queue, createdMs);
+  if (r.importedLineageEnd > r.importedLineageStart)
+    importLineage(s, row, buf.subarray(r.importedLineageStart, r.importedLineageEnd));
   if (r.importedHoldEnd > r.importedHoldStart) holdImported(s, row, r);
   if (r.hasEnding) {
     endNew(s, row, r);

@@ -1,32 +1,50 @@
 // What a child gets from the running job that adds it, so that it belongs to the same customer. It inherits the priority
 // and the group unless it has its own, and its tags are added to its parent's. It also gets a lineage, through which its
 // cost counts against its ancestors and their budgets. A job that only names a `parent_id` gets none of this.
+// The later jobs of a child's chain inherit the same, and a replayed or imported child keeps its lineage.
 
 import { create } from "@bufbuild/protobuf";
-import { putBytes, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { DescendantsReader, encodeDescendants } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import {
+  type ExportedLineage,
+  ExportedLineageSchema,
+  type Lineage,
+  LineageSchema,
+} from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { FlowReader, FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
-import { AgentConfigReader, EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
+import {
+  AgentConfigReader,
+  ChainReader,
+  ChainStepReader,
+  ChainStepTag,
+  ChainTag,
+  EnqueueRequestReader,
+  EnqueueRequestTag,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument, updateFacts } from "../core/document.js";
 import { perCommand } from "../core/feature.js";
-import { nanosOf } from "../core/money.js";
+import { nanosOf, usdOf } from "../core/money.js";
 import { addOwnedRecord, oldestOwnedRecord } from "../core/owned-records.js";
-import { isVisible, liveJobRow } from "../core/resolve.js";
+import { canAccess, findJob, fullQueueName, isVisible, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { defineTable } from "../core/table.js";
-import { decode, encode, encodeUtf8, replaceField } from "../core/tables/bytes.js";
+import { decode, encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
 import { type TagField, tagFields } from "../core/tags.js";
+import { ownNameFor, queuesOf, type Tenant, tenantName } from "../core/tenant.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
 const keptAtEachEnd = 16;
 /** No budget has a longer target. */
 const targetCharsMax = 512;
+const normalPriority = 2;
 
 const request = new EnqueueRequestReader();
 const flow = new FlowReader();
 const agent = new AgentConfigReader();
+const chain = new ChainReader();
+const chainStep = new ChainStepReader();
 const noLineage = create(LineageSchema);
 
 /** A lineage never changes, so it is decoded only once for all the steps of a command. */
@@ -40,6 +58,55 @@ export function lineageOf(s: State, row: number): Lineage {
   lineage = decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
   lineages(s).set(s.jobs.seq(row), lineage);
   return lineage;
+}
+
+/**
+ * Gives a new job the encoded lineage of the job that it continues or repeats. `add` adds the job, or may merge it into
+ * an existing one, which then keeps its own lineage.
+ */
+export function addWithLineage<T>(s: State, lineage: Uint8Array, add: () => T): T {
+  const seq = s.lastSeq + s.idStep;
+  const result = add();
+  const row = lineage.length === 0 ? -1 : liveJobRow(s, seq);
+  if (row !== -1) updateFacts(s, row, { lineage });
+  return result;
+}
+
+/** Converts an encoded lineage for an export. A job that was moved here from another namespace has none to show. */
+export function exportLineage(s: State, tenant: Tenant, encoded: Uint8Array): ExportedLineage | undefined {
+  const { ancestors, queues, tags, maxCostNanos } = decode(LineageSchema, encoded);
+  const ownQueues = queues.filter(queuesOf(tenantName(s, tenant)) ?? Boolean);
+  if (ownQueues.length === 0) return undefined;
+  return create(ExportedLineageSchema, {
+    ancestors: ancestors
+      .map((seq) => liveJobRow(s, seq))
+      .filter((row) => row !== -1 && canAccess(tenant, s.queueOfJob(row)))
+      .map((row) => s.jobId(row)),
+    queues: ownQueues.map((queue) => ownNameFor(s, tenant, queue)),
+    tags,
+    maxCostUsd: usdOf(maxCostNanos),
+  });
+}
+
+/** Gives an imported job its lineage, from an encoded `ExportedLineage`. */
+export function importLineage(s: State, row: number, encoded: Uint8Array): void {
+  let given: ExportedLineage;
+  try {
+    given = decode(ExportedLineageSchema, encoded);
+  } catch {
+    return; // The server has encoded these bytes, but applying an entry must never throw.
+  }
+  const ancestors = bounded(given.ancestors)
+    .map((id) => encodeUtf8(id))
+    .map((id) => findJob(s, id, 0, id.length))
+    .filter((one) => one >= 0 && one !== row);
+  const lineage = encode(LineageSchema, {
+    ancestors: bounded(ancestors.map((one) => s.jobs.seq(one))),
+    queues: bounded(given.queues).map((queue) => fullQueueName(s, s.queueOfJob(row).namespace, queue)),
+    tags: bounded(given.tags),
+    maxCostNanos: nanosOf(given.maxCostUsd),
+  });
+  updateFacts(s, row, { lineage });
 }
 
 /** An ancestor's `Descendants`. They are a record of their own, so that a change does not rewrite its document. */
@@ -95,6 +162,8 @@ export class Inheritance {
   private readonly lineage: Lineage;
   private readonly encodedLineage: Uint8Array;
   private readonly namespace: number;
+  /** The bytes that the steps of the children's chains have inherited so far. */
+  private chainBytes = 0;
 
   constructor(
     private readonly s: State,
@@ -103,7 +172,7 @@ export class Inheritance {
     const r = s.readRequest(row, request);
     const { groupStart, groupEnd } = flow.read(r.buf, r.flowStart, r.flowEnd);
     this.parentId = s.jobId(row);
-    this.priority = r.buf.slice(r.priorityStart, r.priorityEnd);
+    this.priority = s.jobs.priority(row) === normalPriority ? noBytes : r.buf.slice(r.priorityStart, r.priorityEnd);
     this.group = r.buf.slice(groupStart, groupEnd);
     this.tagsJson = r.buf.slice(r.tagsJsonStart, r.tagsJsonEnd);
     this.tags = tagFields(s, this.tagsJson) ?? new Map();
@@ -129,6 +198,32 @@ export class Inheritance {
 
   /** Writes the fields of a child's `EnqueueRequest` with what it inherits, or returns why its tags cannot be merged. */
   putChild(w: Writer, job: Uint8Array): string | undefined {
+    const withChain = request.read(job).hasChain ? this.inheritInChain(job) : job;
+    const child = typeof withChain === "string" ? withChain : this.inherit(withChain);
+    if (typeof child === "string") return child;
+    putRaw(w, child, 0, child.length);
+    putText(w, EnqueueRequestTag.parentId, this.parentId);
+    return undefined;
+  }
+
+  /** Adds what is inherited to the options of a chain's later steps and handlers, which each of its jobs carries along. */
+  private inheritInChain(job: Uint8Array): Uint8Array | string {
+    const { chainStart, chainEnd } = request.read(job);
+    const w = new Writer(chainEnd - chainStart + 256);
+    for (const [i, { tag, step, options }] of stepsIn(request).entries()) {
+      const inherited = i === 0 ? options : this.inherit(options);
+      if (typeof inherited === "string") return `in a step of its chain, ${inherited}`;
+      putBytes(w, tag, inherited === options ? step : replaceField(step, ChainStepTag.options, inherited));
+      this.chainBytes += inherited.length - options.length;
+      if (w.pos > Math.max(limits.chainBytesMax, chainEnd - chainStart) || this.chainBytes > limits.messageBytesMax)
+        return "each step of its chain inherits the parent's tags, which makes the chain too large. Use fewer steps or smaller tags.";
+    }
+    if (chain.read(job, chainStart, chainEnd).raw) putInt32(w, ChainTag.raw, 1);
+    return replaceField(job, EnqueueRequestTag.chain, w.view());
+  }
+
+  /** Adds the tags, group and priority to an `EnqueueRequest`, or to `JobOptions`, which has the same field numbers. */
+  private inherit(job: Uint8Array): Uint8Array | string {
     const r = request.read(job);
     const ownTags = job.subarray(r.tagsJsonStart, r.tagsJsonEnd);
     const ownFlow = job.subarray(r.flowStart, r.flowEnd);
@@ -142,11 +237,9 @@ export class Inheritance {
     }
     if (this.group.length > 0 && flow.read(ownFlow).groupEnd === flow.groupStart)
       child = replaceField(child, EnqueueRequestTag.flow, replaceField(ownFlow, FlowTag.group, this.group));
-    putRaw(w, child, 0, child.length);
     if (this.priority.length > 0 && r.priorityEnd === r.priorityStart)
-      putBytes(w, EnqueueRequestTag.priority, this.priority);
-    putText(w, EnqueueRequestTag.parentId, this.parentId);
-    return undefined;
+      child = replaceField(child, EnqueueRequestTag.priority, this.priority);
+    return child;
   }
 
   private withOwnTags(json: Uint8Array): Uint8Array | undefined {
@@ -160,7 +253,15 @@ export class Inheritance {
   adopt(child: number): void {
     const { s, lineage } = this;
     if (s.queueOfJob(child).namespace !== this.namespace) return;
-    const replaced = this.replacedTags(child);
+    // All jobs of a chain share one lineage, so it needs the tags that any of them replaces.
+    const r = s.readRequest(child, request);
+    const jobs = [
+      r.buf.subarray(r.start, r.end),
+      ...stepsIn(r)
+        .slice(1)
+        .map(({ options }) => options),
+    ];
+    const replaced = jobs.flatMap((job) => this.replacedTags(job));
     const tags = bounded([...lineage.tags, ...replaced]);
     updateFacts(s, child, {
       lineage: replaced.length === 0 ? this.encodedLineage : encode(LineageSchema, { ...lineage, tags }),
@@ -168,8 +269,8 @@ export class Inheritance {
   }
 
   /** Returns the parent's tags for which a child has another value, in both forms that a budget's target can have. */
-  private replacedTags(child: number): string[] {
-    const r = this.s.readRequest(child, request);
+  private replacedTags(job: Uint8Array): string[] {
+    const r = request.read(job);
     const json = r.buf.subarray(r.tagsJsonStart, r.tagsJsonEnd);
     if (this.tags.size === 0 || Buffer.compare(json, this.tagsJson) === 0) return [];
     const own = tagFields(this.s, json);
@@ -178,6 +279,19 @@ export class Inheritance {
       .flatMap(([key, { value }]) => [`${key}:${value}`, `${key}=${value}`])
       .filter((target) => target.length <= targetCharsMax);
   }
+}
+
+/** Returns the steps and then the handlers of a job's chain, each with the tag of its field in `Chain`. */
+function stepsIn({ buf, chainStart, chainEnd }: EnqueueRequestReader) {
+  const read = (tag: number, start: number, end: number) => {
+    const { optionsStart, optionsEnd } = chainStep.read(buf, start, end);
+    return { tag, step: buf.subarray(start, end), options: buf.subarray(optionsStart, optionsEnd) };
+  };
+  const c = chain.read(buf, chainStart, chainEnd);
+  const steps = Array.from({ length: c.stepsCount }, (_, i) => read(ChainTag.steps, c.stepsStart[i], c.stepsEnd[i]));
+  if (c.hasOnFailure) steps.push(read(ChainTag.onFailure, c.onFailureStart, c.onFailureEnd));
+  if (c.hasOnExit) steps.push(read(ChainTag.onExit, c.onExitStart, c.onExitEnd));
+  return steps;
 }
 
 function bounded<T>(list: T[]): T[] {

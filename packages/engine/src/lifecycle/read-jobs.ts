@@ -87,6 +87,8 @@ export interface JobRecord {
   parentId: string;
   /** The name of the parent's step that enqueued the job. */
   parentStep: string;
+  /** A child's encoded `Lineage`. */
+  lineage?: Uint8Array;
   stepCount: number;
   /** Whether the job is waiting for its steps without occupying a worker. */
   suspended: boolean;
@@ -369,6 +371,7 @@ function addDocument(s: State, record: JobRecord, source: Uint8Array, values: La
   record.holds = holdsIn(d).filter((hold) => isHeld || rulesOf(s, hold).needsDecision);
   record.holdReason = (isHeld && record.holds[0]?.reason) || "";
   record.parentStep = textOf(source, d.parentStepStart, d.parentStepEnd);
+  if (d.lineageEnd > d.lineageStart) record.lineage = source.subarray(d.lineageStart, d.lineageEnd);
   record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
   record.revisions = d.revisions;
   record.releases = d.releases;

@@ -120,6 +120,12 @@ export function listedJobViolation(
 function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
   if (r.scheduleIdEnd > r.scheduleIdStart || r.scheduleSlotMs !== 0)
     return aboutField("INVALID_VALUE", "schedule_id", "can only be set by the server. Remove it from the request.");
+  if (r.importedLineageEnd > r.importedLineageStart && !options.imported)
+    return aboutField(
+      "INVALID_VALUE",
+      "imported_lineage",
+      "can only be set by the server. Remove it from the request.",
+    );
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
   return (

@@ -89,7 +89,7 @@ export interface ChainJob {
   queue: string;
   payload: string;
   /** The first step never has options, because it is the job itself. */
-  options?: { priority: string; maxRetries: number; delayMs: number };
+  options?: Pick<NewJob, "priority" | "maxRetries" | "delayMs" | "tags" | "flow">;
 }
 
 export interface ChainSpec {

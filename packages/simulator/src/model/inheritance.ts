@@ -2,7 +2,7 @@
 
 import { addJob } from "./add.js";
 import { maxCostOf, tagTargets } from "./budgets.js";
-import type { NewJob } from "./command.js";
+import type { ChainJob, NewJob } from "./command.js";
 import type { Job, State } from "./state.js";
 import { ended, namespaceOf } from "./workflows.js";
 
@@ -24,14 +24,26 @@ export function hasBadTags(parent: Job, child: NewJob): boolean {
 
 export function withInheritance(parent: Job, child: NewJob): NewJob {
   if (!isChildOf(parent, child)) return child;
-  const group = child.flow?.group || parent.flow?.group;
-  const merged = () => JSON.stringify({ ...JSON.parse(parent.tags), ...JSON.parse(child.tags || "{}") });
+  const inStep = (step: ChainJob): ChainJob => {
+    const options = inherited(parent, step.options ?? {});
+    return Object.values(options).some(Boolean) ? { ...step, options: { ...step.options, ...options } } : step;
+  };
+  const chain = child.chain && {
+    ...child.chain,
+    steps: child.chain.steps.map((step, i) => (i === 0 ? step : inStep(step))),
+    onFailure: child.chain.onFailure && inStep(child.chain.onFailure),
+    onExit: child.chain.onExit && inStep(child.chain.onExit),
+  };
+  return { ...child, ...inherited(parent, child), parentId: parent.id, chain };
+}
+
+function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">): typeof own {
+  const group = own.flow?.group || parent.flow?.group;
+  const merged = () => JSON.stringify({ ...JSON.parse(parent.tags), ...JSON.parse(own.tags || "{}") });
   return {
-    ...child,
-    parentId: parent.id,
-    priority: child.priority || (["critical", "high", "normal"][parent.priority] ?? `${parent.priority}`),
-    tags: hasTags(parent) ? merged() : child.tags,
-    flow: group ? { limits: [], ...child.flow, group } : child.flow,
+    priority: own.priority || (["critical", "high", ""][parent.priority] ?? `${parent.priority}`),
+    tags: hasTags(parent) ? merged() : own.tags,
+    flow: group ? { limits: [], ...own.flow, group } : own.flow,
   };
 }
 

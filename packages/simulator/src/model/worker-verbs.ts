@@ -273,5 +273,6 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);
+  if (added.status === "pending" || added.status === "scheduled") state.jobs.get(added.jobId)!.lineage = job.lineage;
   return { kind: "enqueued", jobId: added.jobId, status: added.status, logIndex: state.index };
 }

@@ -167,7 +167,7 @@ export function moveChain(
     const next = handler === onExit ? spec.onExit : spec.onFailure;
     if (handler === undefined || !left || !next || chain.handled.has(handler)) return undefined;
     chain.handled.add(handler);
-    return { isStep: false, add: () => void addStep(state, chain, spec, handler, next, left) };
+    return { isStep: false, add: () => void addStep(state, chain, job, handler, next, left) };
   };
   if (outcome === "failed") return stop("failed", onFailure, { failed_job_id: job.id, failed_step: step, error });
   if (outcome !== "succeeded") return stop("cancelled");
@@ -175,7 +175,7 @@ export function moveChain(
   const next = exit ? undefined : spec.steps[step + 1];
   if (!next) return stop(exit ? "exited" : "completed", onExit, left);
   const at = ++chain.cursor;
-  return { isStep: true, add: () => replaceMember(state, job, addStep(state, chain, spec, at, next, left)) };
+  return { isStep: true, add: () => replaceMember(state, job, addStep(state, chain, job, at, next, left)) };
 }
 
 /** Lets the next step replace a job in its batch, so that the batch waits for the whole chain. */
@@ -194,7 +194,7 @@ function chainOf(state: State, { chainId }: Job): Chain | undefined {
 function addStep(
   state: State,
   chain: Chain,
-  spec: ChainSpec,
+  { chainSpec: spec, lineage }: Job,
   step: number,
   { queue, payload, options }: ChainJob,
   left: object,
@@ -207,6 +207,7 @@ function addStep(
     { ...options, queue, payload: JSON.stringify({ ...rest, ...own }) },
     { chain, spec, step },
   );
+  state.jobs.get(jobId)!.lineage = lineage;
   chain.jobs.set(step, jobId);
   return jobId;
 }
@@ -365,7 +366,9 @@ export function chainConfig({ chainSpec: chain, remainingChain, dependsOn }: Job
     queue,
     payload: payload ? (JSON.parse(payload) as unknown) : undefined,
     options: options && {
-      priority: options.priority,
+      priority: options.priority || undefined,
+      tags: options.tags ? (JSON.parse(options.tags) as unknown) : undefined,
+      flow: options.flow && { group: options.flow.group },
       max_retries: options.maxRetries,
       delay_ms: options.delayMs || undefined,
     },

@@ -75,7 +75,7 @@ import { AckOutcome, complete } from "../../lifecycle/ack.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { addHold, announceHold } from "../../lifecycle/holds.js";
-import { agentCostOf, ancestorsOf, descendantsOf, maxCostOf } from "../../lifecycle/inheritance.js";
+import { addWithLineage, agentCostOf, ancestorsOf, descendantsOf, maxCostOf } from "../../lifecycle/inheritance.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
 import { archivedQueue } from "../../lifecycle/read-jobs.js";
@@ -363,6 +363,7 @@ interface ReplaySource {
   job: JobRef;
   queue: string;
   request: Uint8Array;
+  lineage: Uint8Array;
   payload: Uint8Array;
   checkpoint: Uint8Array;
 }
@@ -391,6 +392,7 @@ function replaySource(s: State, job: number | ArchivedJobReader, from: number): 
     job: ref,
     queue: isLive ? s.queueOfJob(job).name : textOf(job.buf, job.queueStart, job.queueEnd),
     request: stored,
+    lineage: copyBytes(d.buf.subarray(d.lineageStart, d.lineageEnd)),
     payload: stored.subarray(r.payloadJsonStart, r.payloadJsonEnd),
     checkpoint: record?.checkpointJson ?? buf.subarray(checkpointJsonStart, checkpointJsonEnd),
   };
@@ -454,7 +456,7 @@ function replay(s: State, c: Command): Refusal | undefined {
       checkpointJson: textOf(checkpointJson),
     }),
   );
-  const inserted = capacityRefusal(s, added) ?? insert(s, added);
+  const inserted = capacityRefusal(s, added) ?? addWithLineage(s, source.lineage, () => insert(s, added));
   if (isRefusal(inserted)) return inserted;
   respond(s, EnqueueResponseSchema, {
     jobId: formatJobId(inserted.createdMs, inserted.seq),

@@ -14,7 +14,7 @@ import {
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
-import type { DocumentEdit } from "../../core/document.js";
+import { type DocumentEdit, readFacts } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
 import type { Acknowledgement } from "../../core/hooks.js";
 import { type Page, type PageQuery, pageOfNewest } from "../../core/paging.js";
@@ -25,6 +25,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { chainNameFor, type Tenant, writtenNameFor } from "../../core/tenant.js";
 import { insertFollowUp } from "../../lifecycle/enqueue.js";
+import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { handOverBatch } from "../batches/index.js";
 import { purgeRows } from "../batches/outcomes.js";
 import { chainRefusal, namedChain, stepQueues } from "./admission.js";
@@ -162,11 +163,12 @@ function stepEnded(s: State, row: number, state: number, change: DocumentEdit | 
     batch?: ReturnType<typeof handOverBatch>,
   ): void => {
     const job = stepRequest(r, step.read(r.buf, start, end), number, passed);
+    const { lineage } = readFacts(s, row);
     const run = (): void => {
-      insertFollowUp(s, job, batch?.onCreated);
+      addWithLineage(s, lineage, () => insertFollowUp(s, job, batch?.onCreated));
       batch?.done();
     };
-    defer(s, { namespace: chain.namespace, bytes: job.length, run });
+    defer(s, { namespace: chain.namespace, bytes: job.length + lineage.length, run });
   };
 
   if (state === JobState.completed) {
