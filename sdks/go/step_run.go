@@ -24,7 +24,8 @@ type StepOption func(*StepRun)
 // parallel jobs cannot overrun a budget. The cost from [StepRun.Usage] replaces the reservation. If the amount does not fit,
 // the function does not run: the job waits or is held, or the step fails with [BudgetExceeded]. Default: no reservation.
 //
-// If the function reports no usage, the whole amount is charged, even if it fails. Report an empty [Usage] if it cost nothing.
+// If the function reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
+// Report an empty [Usage] if it cost nothing.
 func WithReserveUSD(amount float64) StepOption { return func(s *StepRun) { s.reserveUSD = amount } }
 
 // StepRun is the argument of a step's function. Its methods are safe for concurrent use.

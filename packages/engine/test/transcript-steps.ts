@@ -72,6 +72,7 @@ export function parseWrite(word: string): StepWriteInit {
   const job = { queue: first, flow: second === undefined ? undefined : { sequence: { key: second } } };
   const writes: Record<string, StepWriteInit> = {
     run: { run: { resultJson: first, usage: second === undefined ? undefined : { costUsd: Number(second) } } },
+    tokens: { run: { usage: { outputTokens: Number(first) } } },
     reserve: { reserveUsd: Number(first) },
     settle: { settle: { costUsd: Number(first) } },
     failed: { run: { error: "boom" } },

@@ -74,8 +74,8 @@ function saveOpenStep(
 }
 
 /**
- * Replaces a step's reservation, if it has one, with its usage. Without a report, the whole reservation is charged as
- * an estimate. Returns the fields of the step's record that change.
+ * Replaces a step's reservation, if it has one, with its usage. Without a report, or with tokens but no cost, the whole
+ * reservation is charged as an estimate. Returns the fields of the step's record that change.
  */
 export function chargeExecution(
   { s, row }: Run,
@@ -86,11 +86,16 @@ export function chargeExecution(
   const reserved = reservedByStep(open);
   if (reserved > 0) setReservation(s, row, reservedByJob(s, row) - reserved);
   if (usage === emptyUsage || (usage === undefined && reserved === 0)) return { reservedUsd: 0 };
-  const charged = usage ?? { ...emptyUsage, costNanos: reserved };
+  const isEstimate = usage === undefined || (reserved > 0 && lacksCost(usage));
+  const charged = isEstimate ? { ...emptyUsage, ...usage, costNanos: reserved } : usage;
   spending.isUnreserved ||= reserved === 0;
   if (charged.costNanos > reserved) noteUnreservedCost(s, row, charged);
   chargeStep(s, row, charged);
-  return { reservedUsd: 0, usage: totalUsage(open, charged), ...(usage === undefined && { costEstimated: true }) };
+  return { reservedUsd: 0, usage: totalUsage(open, charged), ...(isEstimate && { costEstimated: true }) };
+}
+
+function lacksCost({ inputTokens, outputTokens, cacheCreationTokens, cacheReadTokens, costNanos }: Usage): boolean {
+  return costNanos === 0 && inputTokens + outputTokens + cacheCreationTokens + cacheReadTokens > 0;
 }
 
 /** Returns the usage of all executions of a step, including a new one. */

@@ -79,7 +79,7 @@ class Steps:
                 and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
             returns: The result's type. Default: the function's return annotation, or else plain JSON values.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
-                reports no usage, the whole amount is charged, even if it fails.
+                reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
 
         Raises:
             StepFailed: The function failed in the last attempt or raised `Discard`, or a budget rejected the step.
