@@ -9,22 +9,34 @@ import (
 )
 
 // BudgetScope is what a budget limits. Use [QueueBudget], [TagBudget] or [GlobalBudget].
-type BudgetScope struct{ kind, target string }
+type BudgetScope struct {
+	kind, target, namespace string
+	allNamespaces           bool
+}
 
-// GlobalBudget limits all jobs together.
-var GlobalBudget = BudgetScope{"global", "*"}
+// GlobalBudget limits all jobs of a namespace together.
+var GlobalBudget = BudgetScope{kind: "global", target: "*"}
 
 // QueueBudget limits the jobs of a queue.
-func QueueBudget(queue string) BudgetScope { return BudgetScope{"queue", queue} }
+func QueueBudget(queue string) BudgetScope { return BudgetScope{kind: "queue", target: queue} }
 
 // TagBudget limits the jobs with a tag, given as key and value.
-func TagBudget(key, value string) BudgetScope { return BudgetScope{"tag", key + ":" + value} }
+func TagBudget(key, value string) BudgetScope {
+	return BudgetScope{kind: "tag", target: key + ":" + value}
+}
+
+// InAllNamespaces returns the global or tag scope that all namespaces share. Only the server's admin can use it.
+func (s BudgetScope) InAllNamespaces() BudgetScope {
+	return BudgetScope{kind: s.kind, target: s.target, allNamespaces: true}
+}
 
 // String returns the kind of the scope and its target, such as "queue mail".
 func (s BudgetScope) String() string { return s.kind + " " + s.target }
 
 // BudgetScope returns the budget's scope in the form that [Budgets.Set] and [Budgets.Delete] take.
-func (b BudgetInfo) BudgetScope() BudgetScope { return BudgetScope{b.Scope, b.Target} }
+func (b BudgetInfo) BudgetScope() BudgetScope {
+	return BudgetScope{b.Scope, b.Target, b.Namespace, b.Namespace == ""}
+}
 
 // OnExceed says what happens when a budget is exceeded.
 type OnExceed string
@@ -53,14 +65,16 @@ func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, opt
 	}
 	_, err := call(ctx, b.c, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
 		Scope: scope.kind, Target: scope.target, DailyUsd: budget.DailyUSD, PerJobUsd: budget.PerJobUSD,
-		OnExceed: string(budget.OnExceed),
+		OnExceed: string(budget.OnExceed), Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}, options...)
 	return err
 }
 
 // Delete deletes a budget and releases the jobs that it was holding. It succeeds even if the budget does not exist.
 func (b *Budgets) Delete(ctx context.Context, scope BudgetScope, options ...CallOption) error {
-	request := &corvov1.DeleteBudgetRequest{Scope: scope.kind, Target: scope.target}
+	request := &corvov1.DeleteBudgetRequest{
+		Scope: scope.kind, Target: scope.target, Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
+	}
 	_, err := call(ctx, b.c, b.c.rpc.budget.DeleteBudget, request, options...)
 	return err
 }

@@ -29,9 +29,8 @@ var notOffered = map[string][]string{
 		"EnqueueRequest.chain_id", "EnqueueRequest.chain_step", "EnqueueRequest.chain_config_json", "AckRequest.ack_status",
 		"SetApprovalPolicyRequest.tag_key", "SetApprovalPolicyRequest.tag_value", "HeartbeatJobUpdate.stream_delta",
 	},
-	"WithNamespace selects the namespace": {"SetBudgetRequest.namespace", "DeleteBudgetRequest.namespace"},
-	"the server does not store it":        {"AckRequest.trace_json", "AckRequest.exit_reason"},
-	"the server sets it":                  {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
+	"the server does not store it": {"AckRequest.trace_json", "AckRequest.exit_reason"},
+	"the server sets it":           {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
 	"it is for the dashboard, the command line or importers": {
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
 		"EnqueueRequest.ending",

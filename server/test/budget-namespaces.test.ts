@@ -146,8 +146,8 @@ describe.each(layouts)("a budget, $name", (layout) => {
     expect(await list("root")).toEqual([]);
   });
 
-  withOneShard("of an admin of default is the whole server's, and holds beside those of namespaces", async () => {
-    await set("root", { scope: "global", daily_usd: 1000 });
+  withOneShard("of the whole server holds beside those of namespaces", async () => {
+    await set("root", { scope: "global", daily_usd: 1000, all_namespaces: true });
     await set("root", { scope: "queue", target: "acme::work", daily_usd: 2 });
     await set("root", { scope: "queue", target: "work", daily_usd: 1000 });
     await set("acme", { scope: "queue", target: "work", daily_usd: 1000 });
@@ -155,14 +155,15 @@ describe.each(layouts)("a budget, $name", (layout) => {
     expect(await list("acme")).toEqual([["queue", "work", "acme", 2]]);
     expect(await list("umbrella")).toEqual([]);
     // An operator of default cannot read the sum of all namespaces or the queues of others.
-    expect(await list("plain")).toEqual([["queue", "work", undefined, 1]]);
+    expect(await list("plain")).toEqual([["queue", "work", "default", 1]]);
     expect([
       await remove("plain", "queue/work"),
       await remove("plain", "global/*"),
       await remove("acme", "global/*"),
-    ]).toEqual([403, 200, 200]);
-    expect((await list("root")).length).toBe(4);
-    for (const path of ["global/*", "queue/acme::work", "queue/work"]) expect(await remove("root", path)).toBe(200);
+    ]).toEqual([200, 200, 200]);
+    expect((await list("root")).length).toBe(3);
+    for (const path of ["global/*?all_namespaces=true", "queue/acme::work"])
+      expect(await remove("root", path)).toBe(200);
     expect(await list("root")).toEqual([["queue", "acme::work", "acme", 2]]);
     expect(await remove("acme", "queue/work")).toBe(200);
   });
@@ -194,13 +195,13 @@ describe.each(layouts)("a budget, $name", (layout) => {
     for (const who of ["acme", "root"]) {
       const { status } = await server.rest.post(
         "webhooks",
-        { url: `${receiver.url}/${who}`, events: ["budget_exceeded"], enabled: true },
+        { url: `${receiver.url}/${who}`, events: ["budget_exceeded"], enabled: true, all_namespaces: who === "root" },
         keys[who],
       );
       expect(status).toBe(200);
     }
     await set("acme", { scope: "global", daily_usd: 0.5, on_exceed: "alert_only" });
-    await set("root", { scope: "global", daily_usd: 0.5, on_exceed: "alert_only" });
+    await set("root", { scope: "global", daily_usd: 0.5, on_exceed: "alert_only", all_namespaces: true });
     await spends("acme", 1);
     const received = await receiver.until((all) => all.length >= 4);
     const told = received.map(({ json }) => [json.event.queue, json.event.data?.namespace, json.event.data?.limit_usd]);

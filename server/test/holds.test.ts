@@ -86,3 +86,83 @@ it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a
   const { json } = await rest.post("jobs/bulk", { action: "delete", filter: { tags: { customer: "c42" } } });
   expect(json.affected).toBe(2);
 });
+
+/** Starts a job in the queue `parent`, which adds one child and keeps running. */
+async function commitChild(client: Rest, options: object, child: object) {
+  await client.add("parent", options);
+  const { job_id, fence } = await client.take("parent");
+  return await client.post(`jobs/${job_id}/step`, { fence, keep: true, jobs: [child] });
+}
+
+async function inNewNamespace(name: string): Promise<Rest> {
+  await rest.post("namespaces", { name });
+  return server.rest.with({ "x-api-key": "open sesame", "x-corvo-namespace": name });
+}
+
+it("lets every job of a child's chain inherit from the parent", async () => {
+  const client = await inNewNamespace("chains");
+  await client.post("budgets", { scope: "queue", target: "parent", daily_usd: 50 });
+  await client.post("budgets", { scope: "tag", target: "customer:c1", daily_usd: 50 });
+  const own = { priority: "critical", tags: { customer: "c2" } };
+  const chain = { steps: [{ queue: "a" }, { queue: "b", options: own }], on_exit: { queue: "c" } };
+  const parent = { priority: "high", tags: { customer: "c1" }, flow: { group: "g" } };
+  expect((await commitChild(client, parent, { queue: "a", chain })).json).toMatchObject({ state: "active" });
+  const seen = [];
+  for (const queue of ["a", "b", "c"]) {
+    const { id, priority, tags, flow } = await client.job((await client.take(queue)).job_id);
+    seen.push(`${priority} ${tags?.customer} ${flow?.group}`);
+    await client.post(`ack/${id}`, { usage: { cost_usd: 1 } });
+  }
+  expect(seen).toEqual(["1 c1 g", "0 c2 g", "1 c1 g"]);
+  expect((await client.get("budgets")).json).toMatchObject([{ spent_usd: 3 }, { spent_usd: 3 }]);
+
+  const long = { queue: "a", chain: { steps: Array(1000).fill({ queue: "a" }) } };
+  const { json } = await commitChild(client, { tags: { text: "x".repeat(8000) } }, long);
+  expect(json.error).toContain("makes the chain too large");
+});
+
+it("counts an imported child against its imported ancestors and their budgets", async () => {
+  const [source, target] = [await inNewNamespace("source"), await inNewNamespace("target")];
+  const parent = { tags: { kind: "order" }, agent: { max_cost_usd: 3 } };
+  await commitChild(source, parent, { queue: "child", tags: { kind: "parcel" } });
+  const exported = await source.get("admin/backup?format=json");
+  expect((await target.post("admin/restore", exported.json)).json).toMatchObject({ restored_jobs: 2 });
+  await target.post("budgets", { scope: "queue", target: "parent", daily_usd: 50 });
+  await target.post("budgets", { scope: "tag", target: "kind:order", daily_usd: 50 });
+  await target.post(`ack/${(await target.take("child")).job_id}`, { usage: { cost_usd: 2 } });
+  expect((await target.get("budgets")).json).toMatchObject([{ spent_usd: 2 }, { spent_usd: 2 }]);
+  const { job_id, fence } = await target.take("parent");
+  await target.post("steps", { updates: [{ job_id, fence, steps: [{ name: "llm", reserve_usd: 2 }] }] });
+  expect((await target.job(job_id)).state).toBe("held");
+});
+
+it.each([
+  ["budgets", { scope: "tag", target: "owner:x", daily_usd: 1 }],
+  ["approval-policies", { name: "p", queue: "unused" }],
+  ["webhooks", { url: "https://example.com/", enabled: false }],
+])("applies an admin's %s to all namespaces only on request", async (path, body) => {
+  const ownerOf = async (more: object) => {
+    const { id } = (await rest.post(path, { ...body, ...more })).json;
+    return (await rest.get(path)).json.find((one: { id: string }) => one.id === id).namespace;
+  };
+  expect([await ownerOf({}), await ownerOf({ all_namespaces: true })]).toEqual(["default", undefined]);
+  const { api_key } = (await rest.post("auth/keys", { name: path, role: "operator" })).json;
+  const { json } = await server.rest.post(path, { ...body, all_namespaces: true }, { "x-api-key": api_key });
+  expect(json).toMatchObject({ reason: "FORBIDDEN", field: "all_namespaces" });
+});
+
+it("rejects settings of a webhook that need the events of other namespaces", async () => {
+  const webhook = { id: "own", url: "https://example.com/", enabled: false };
+  await rest.post("webhooks", webhook);
+  for (const [field, value] of Object.entries({ all_namespaces: true, queues: ["acme::mail"] }))
+    expect((await rest.post("webhooks", { ...webhook, [field]: value })).json).toMatchObject({ field });
+});
+
+it("applies the policies of default to a queue that is named like a class", async () => {
+  const queue = "Billing::Refund";
+  await rest.post("approval-policies", { name: "refunds", queue });
+  const id = await rest.add(queue, { agent: { max_iterations: 5 } });
+  await rest.take(queue);
+  await rest.post(`ack/${id}`, { agent_status: "continue" });
+  expect((await rest.job(id)).state).toBe("held");
+});

@@ -104,10 +104,10 @@ describe.each(layouts)("$name", (layout) => {
       expect((await names("acme")).length).toBe(1);
     });
 
-    it("of an admin of default holds jobs of all namespaces, and only admins take it away", async () => {
+    it("with all_namespaces holds jobs everywhere, and only admins take it away", async () => {
       for (const who of ["acme", "umbrella", "plain"]) expect(await remove(who, policies[who])).toBe(200);
       expect(await names("root")).toEqual([]);
-      const all = await add("root", { min_iteration: 1 });
+      const all = await add("root", { min_iteration: 1, all_namespaces: true });
       expect([await afterAck("acme"), await afterAck("umbrella"), await afterAck("plain")]).toEqual([
         held("of root"),
         held("of root"),

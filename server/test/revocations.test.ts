@@ -120,8 +120,11 @@ it("a session that was ended while its key was expired stays so when the key is 
 
 it("only an admin of default changes what applies to all namespaces, also before there is another one", async () => {
   const operator = as(await newKey({ name: "k", role: "operator" }));
-  const { id } = (await call("POST", "/webhooks", { url: "https://example.com/a", enabled: false }, admin)).json;
-  const policy = (await call("POST", "/approval-policies", { name: "all", queue: "none" }, admin)).json;
+  const { id } = (
+    await call("POST", "/webhooks", { url: "https://example.com/a", enabled: false, all_namespaces: true }, admin)
+  ).json;
+  const policy = (await call("POST", "/approval-policies", { name: "all", queue: "none", all_namespaces: true }, admin))
+    .json;
   const answers = [
     await call("POST", "/webhooks", { id, url: "https://example.com/b" }, operator),
     await call("POST", `/webhooks/${id}/test`, {}, operator),
@@ -130,7 +133,7 @@ it("only an admin of default changes what applies to all namespaces, also before
     await call("DELETE", `/approval-policies/${policy.id}`, undefined, operator),
   ];
   expect(answers.map(({ json }) => json.error)).toEqual(Array(5).fill(expect.stringContaining("all namespaces")));
-  await call("POST", "/budgets", { scope: "global", daily_usd: 100 }, admin);
+  await call("POST", "/budgets", { scope: "global", daily_usd: 100, all_namespaces: true }, admin);
   expect((await call("DELETE", "/budgets/global/*", undefined, operator)).status).toBe(403);
   expect((await call("POST", "/budgets", { scope: "global", daily_usd: 0 }, operator)).json.namespace).toBe("default");
 });

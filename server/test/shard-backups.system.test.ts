@@ -138,7 +138,11 @@ test("a backup of one shard is divided among four, and each namespace keeps ever
   const source = await start(oneShard);
   const { jobs } = await fillEverything(within(source, "acme"));
   const added = await addTenants(source);
-  await source.rest.post("webhooks", { url: receiver.url, enabled: true, events: ["cancelled"] }, admin);
+  await source.rest.post(
+    "webhooks",
+    { url: receiver.url, enabled: true, events: ["cancelled"], all_namespaces: true },
+    admin,
+  );
   const readAcme = async (server: TestServer) => {
     await server.idle();
     const { namespaces: _withShards, ...all } = await readEverything(within(server, "acme"), jobs);

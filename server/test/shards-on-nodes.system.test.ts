@@ -218,7 +218,13 @@ describe("what is stored in shard 0", () => {
     receiver.behave = (_, count) => (count < 4 ? 500 : 200);
     const root = nodes[1].rest.with(admin);
     const { id } = (
-      await root.post("webhooks", { url: receiver.url, enabled: true, events: ["enqueued"], retry_limit: 1 })
+      await root.post("webhooks", {
+        url: receiver.url,
+        enabled: true,
+        events: ["enqueued"],
+        retry_limit: 1,
+        all_namespaces: true,
+      })
     ).json;
     await addJobs("hooked");
     const dead = async () =>

@@ -306,12 +306,12 @@ describe("an admin of default who selects no namespace", () => {
     { scope: "tag", target: "team:a" },
   ])("can set a $scope budget only as one of default", async (budget) => {
     const request = { ...budget, daily_usd: 1 };
-    const { status, json } = await root.post("budgets", request);
+    const { status, json } = await root.post("budgets", { ...request, all_namespaces: true });
     expect([status, json.reason]).toEqual([501, "UNSUPPORTED"]);
-    expect(json.error).toMatch(/whole server.*X-Corvo-Namespace.*default/);
+    expect(json.error).toMatch(/whole server.*each namespace/);
     expect((await root.get("budgets")).json).toEqual([]);
     const inDefault = within(server, "default");
-    expect((await inDefault.post("budgets", request)).json).toMatchObject({ ...request, namespace: "default" });
+    expect((await root.post("budgets", request)).json).toMatchObject({ ...request, namespace: "default" });
     expect((await root.get("budgets")).json).toMatchObject([{ namespace: "default" }]);
     expect((await inDefault.delete(`budgets/${budget.scope}/${budget.target}`)).status).toBe(200);
     expect((await root.get("budgets")).json).toEqual([]);
@@ -327,7 +327,7 @@ describe("a setting of the whole server", () => {
   }
 
   async function addWebhook(receiver: Receiver) {
-    const webhook = { url: receiver.url, enabled: true, events: ["enqueued"], retry_limit: 1 };
+    const webhook = { url: receiver.url, enabled: true, events: ["enqueued"], retry_limit: 1, all_namespaces: true };
     const { id } = (await root.post("webhooks", webhook)).json;
     onTestFinished(async () => void (await root.delete(`webhooks/${id}`)));
     const listed = async () => (await root.get("webhooks")).json.filter((one: { id: string }) => one.id === id);
@@ -392,7 +392,8 @@ describe("a setting of the whole server", () => {
           return (await rest.job(id)).state;
         }),
       );
-    const { id } = (await root.post("approval-policies", { name: "look", min_iteration: 1 })).json;
+    const { id } = (await root.post("approval-policies", { name: "look", min_iteration: 1, all_namespaces: true }))
+      .json;
     expect(await states()).toEqual(all.map(() => "held"));
     expect((await acme.get("approval-policies")).json).toEqual([]);
     expect((await acme.delete(`approval-policies/${id}`)).status).toBe(400);

@@ -69,7 +69,7 @@ describe.each(layouts)("a webhook of a namespace, $name", (layout) => {
       receivers[name] = await new Receiver().start();
       const { json } = await server.rest.post(
         "webhooks",
-        { url: `${receivers[name].url}/hook`, enabled: true, events: ["enqueued"] },
+        { url: `${receivers[name].url}/hook`, enabled: true, events: ["enqueued"], all_namespaces: name === "root" },
         keys[name],
       );
       hooks[name] = json.id;

@@ -164,7 +164,9 @@ export const operatingLines: readonly GuideSection[] = [
           expect((await rest.get("queues", admin)).text).not.toContain("mail");
           expect((await rest.post(`jobs/${id}/move`, { queue: "acme::mail" }, admin)).json.code).toBe("UNSUPPORTED");
           const budget = { scope: "global", target: "*", daily_usd: 1 };
-          expect((await rest.post("budgets", budget, admin)).json.code).toBe("UNSUPPORTED");
+          expect((await rest.post("budgets", { ...budget, all_namespaces: true }, admin)).json.code).toBe(
+            "UNSUPPORTED",
+          );
           const inDefault = { ...admin, "x-corvo-namespace": "default" };
           expect((await rest.post("budgets", budget, inDefault)).status).toBe(200);
         },

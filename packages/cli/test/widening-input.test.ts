@@ -80,7 +80,7 @@ test("webhook set changes only what it names", async () => {
   expect([events, enabled, queues, has_secret]).toEqual([["*"], true, [], false]);
 });
 
-test.each(["-n acme", "-n default"])(
+test.each(["-n acme", "-n default", "--all-namespaces"])(
   "budget set %s changes only what it names, in the caller's own budget",
   async (flag) => {
     const set = async (flags: string) => {

@@ -42,7 +42,7 @@ it("an operator is offered no action on a webhook of the whole server", async ()
   cleanUps.push(() => receiver.stop());
   receiver.behave = () => 500;
   const [shared, own] = [`${receiver.url}/shared`, `${receiver.url}/own`];
-  const { id } = await post("webhooks", { url: shared, enabled: true, retry_limit: 1 });
+  const { id } = await post("webhooks", { url: shared, enabled: true, retry_limit: 1, all_namespaces: true });
   await post("webhooks", { url: own, enabled: false }, operator);
   await post(`webhooks/${id}/test`, {});
   const page = await openAs(operator, "webhooks");
@@ -54,23 +54,29 @@ it("an operator is offered no action on a webhook of the whole server", async ()
 });
 
 it("a budget of the whole server is for admins, who change the one that they have chosen", async () => {
-  const budget = { scope: "queue", target: "agents" };
-  await post("budgets", { ...budget, daily_usd: 1 });
+  const budget = { scope: "tag", target: "team:a" };
   await post("budgets", { ...budget, daily_usd: 2 }, operator);
+  const page = await openAs(admin, "cost");
+  await page.getByRole("button", { name: "Add budget" }).click();
+  await page.getByRole("combobox", { name: "Applies to" }).selectOption(budget.scope);
+  await page.getByLabel("Tag (for example").fill(budget.target);
+  await page.getByLabel("Share between all namespaces").check();
+  await page.getByLabel("Daily limit in USD").fill("1");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
   const theirs = await openAs(operator, "cost");
   await theirs.getByRole("table", { name: "Budgets" }).waitFor();
-  expect(await theirs.getByText("queue agents (whole server)").count()).toBe(1);
-  expect(await offered(theirs, "queue agents (whole server)")).toBe(0);
-  expect(await offered(theirs, "queue agents")).toBe(2);
+  expect(await theirs.getByText("tag team:a (whole server)").count()).toBe(1);
+  expect(await offered(theirs, "tag team:a (whole server)")).toBe(0);
+  expect(await offered(theirs, "tag team:a")).toBe(2);
 
   const budgets = async () => (await server.rest.get("budgets", { "x-api-key": admin })).json;
-  const page = await openAs(admin, "cost");
-  await choose(page, "queue agents (default)", "Edit");
+  await choose(page, "tag team:a", "Edit");
   await page.getByLabel("Daily limit in USD").fill("3");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await budgets()).toMatchObject([{ daily_usd: 1 }, { daily_usd: 3, namespace: "default" }]);
-  await choose(page, "queue agents (default)", "Delete");
+  await choose(page, "tag team:a", "Delete");
   await confirm(page);
   expect(await budgets()).toMatchObject([{ daily_usd: 1 }]);
 });

@@ -70,9 +70,19 @@ const enqueue = (job: MessageInitShape<typeof EnqueueRequestSchema>, caller?: Ca
 const add = (bench: Bench, ...args: Parameters<typeof enqueue>) =>
   fromBinary(EnqueueResponseSchema, run(bench, enqueue(...args))).jobId;
 const webhook = (init: MessageInitShape<typeof SetWebhookRequestSchema>, caller?: Caller) =>
-  command(Verb.SET_WEBHOOK, SetWebhookRequestSchema, { url: "https://a.example/", enabled: true, ...init }, caller);
+  command(
+    Verb.SET_WEBHOOK,
+    SetWebhookRequestSchema,
+    { url: "https://a.example/", enabled: true, allNamespaces: caller === confinedAdmin, ...init },
+    caller,
+  );
 const policy = (init: MessageInitShape<typeof SetApprovalPolicyRequestSchema>, caller?: Caller) =>
-  command(Verb.SET_POLICY, SetApprovalPolicyRequestSchema, init, caller);
+  command(
+    Verb.SET_POLICY,
+    SetApprovalPolicyRequestSchema,
+    { allNamespaces: caller === confinedAdmin, ...init },
+    caller,
+  );
 const budget = (init: MessageInitShape<typeof SetBudgetRequestSchema>, caller?: Caller) =>
   command(Verb.SET_BUDGET, SetBudgetRequestSchema, { dailyUsd: 5, ...init }, caller);
 const copySettings = (from: Bench, to: Bench) =>
@@ -164,11 +174,11 @@ describe("a confined admin", () => {
     });
   });
 
-  test("must name the namespace of a global or tag budget", () => {
+  test("can set a global or tag budget only for default", () => {
     const [first] = shardsOf(2);
     for (const init of [{ scope: "global" }, { scope: "tag", target: "team:a" }]) {
-      expect(refusalOf(first, budget(init, confinedAdmin))?.reason).toBe("UNSUPPORTED");
-      run(first, budget({ ...init, namespace: "default" }, confinedAdmin));
+      expect(refusalOf(first, budget({ ...init, allNamespaces: true }, confinedAdmin))?.reason).toBe("UNSUPPORTED");
+      run(first, budget(init, confinedAdmin));
     }
     expect(first.engine.budgets(0).map(({ namespace }) => namespace)).toEqual(["default", "default"]);
   });
@@ -372,7 +382,7 @@ describe("splitting one shard into several", () => {
 
   test("a namespace takes its settings, keys, usage and deliveries along", async () => {
     const whole = new Bench();
-    run(whole, webhook({ id: "all", events: ["completed"] }));
+    run(whole, webhook({ id: "all", events: ["completed"], allNamespaces: true }));
     run(whole, command(Verb.SET_API_KEY, ApiKeyCommandSchema, { keyHash: "0".repeat(64), namespace: "acme" }));
     const remembered = enqueue(
       { queue: "other", requestId: "r", idempotencyKey: "k" },
@@ -436,7 +446,7 @@ describe("splitting one shard into several", () => {
 
   test("server-wide budgets go to a namespace, and release the jobs of the others", async () => {
     const whole = new Bench();
-    run(whole, budget({ scope: "global", dailyUsd: 1 }));
+    run(whole, budget({ scope: "global", dailyUsd: 1, allNamespaces: true }));
     run(whole, budget({ scope: "queue", target: "unused::q" }));
     work(whole, acme, {}, { usage: { costUsd: 2 } });
     const held = add(whole, {}, acme);
@@ -460,7 +470,7 @@ describe("splitting one shard into several", () => {
 
   test("a budget keeps only the reservations of the jobs that it still covers", async () => {
     const whole = new Bench();
-    run(whole, budget({ scope: "global" }));
+    run(whole, budget({ scope: "global", dailyUsd: 20, allNamespaces: true }));
     for (const [caller, reserveUsd] of [
       [undefined, 1],
       [acme, 2],
@@ -478,7 +488,7 @@ describe("splitting one shard into several", () => {
 
   test("a server-wide budget that would replace one of a namespace prevents the split", () => {
     const whole = new Bench();
-    for (const namespace of ["", "default"]) run(whole, budget({ scope: "global", namespace }));
+    for (const allNamespaces of [true, false]) run(whole, budget({ scope: "global", allNamespaces }));
     expect(() => whole.engine.planSplit(2)).toThrow(SplitImpossible);
   });
 });

@@ -149,7 +149,12 @@ test("no budget, policy or webhook names a queue with its namespace twice", () =
       one.apply(Verb.SET_BUDGET, (w) => encodeSetBudgetRequest(w, { scope: "queue", target: queue, dailyUsd: 1 })),
       one.apply(Verb.SET_POLICY, (w) => encodeSetApprovalPolicyRequest(w, { name: "p", queue })),
       one.apply(Verb.SET_WEBHOOK, (w) =>
-        encodeSetWebhookRequest(w, { url: "https://a.example", enabled: false, queues: ["a", queue] }),
+        encodeSetWebhookRequest(w, {
+          url: "https://a.example",
+          enabled: false,
+          queues: ["a", queue],
+          allNamespaces: one === admin,
+        }),
       ),
     ].map(({ refusal }) => refusal?.reason ?? "done");
   for (const one of [acme, admin]) {
@@ -164,7 +169,9 @@ test("a tick keeps a tenant's job held while its queue's average cost is above a
   const [jobId, next] = [1, 2].map(() => acme.enqueue({ queue: "q" }));
   acme.fetch("q");
   acme.apply(Verb.ACK, (w) => encodeAckRequest(w, { jobId, usage: { costUsd: 1 } }));
-  admin.apply(Verb.SET_BUDGET, (w) => encodeSetBudgetRequest(w, { scope: "global", perJobUsd: 0.25 }));
+  admin.apply(Verb.SET_BUDGET, (w) =>
+    encodeSetBudgetRequest(w, { scope: "global", allNamespaces: true, perJobUsd: 0.25 }),
+  );
   expect(acme.fetch("q")).toBe("");
   bench.apply({ verb: Verb.TICK });
   expect(bench.job(next)!.state).toBe(JobState.held);

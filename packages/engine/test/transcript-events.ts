@@ -40,6 +40,7 @@ export function webhookLine(
             queues: list("queues"),
             secret: args.get("secret"),
             enabled: args.get("enabled") !== "no",
+            allNamespaces: args.has("all_namespaces"),
             retryLimit: Number(args.get("retries") ?? 0),
           }),
         ),

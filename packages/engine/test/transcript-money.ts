@@ -25,13 +25,20 @@ export function moneyLine(
             dailyUsd: amount("daily"),
             perJobUsd: amount("per_job"),
             onExceed: args.get("on_exceed"),
+            allNamespaces: args.has("all_namespaces"),
           });
         }),
         () => budgets(bench),
       );
     case "delete-budget":
       return told(
-        given(Verb.DELETE_BUDGET, (w) => encodeDeleteBudgetRequest(w, { scope: words[0], target: words[1] })),
+        given(Verb.DELETE_BUDGET, (w) =>
+          encodeDeleteBudgetRequest(w, {
+            scope: words[0],
+            target: words[1],
+            allNamespaces: args.has("all_namespaces"),
+          }),
+        ),
         status,
       );
     case "budgets":

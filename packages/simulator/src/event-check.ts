@@ -116,7 +116,7 @@ export class EventCheck {
     const w = new Writer();
     if (!this.#hook) {
       this.#hook = true;
-      encodeSetWebhookRequest(w, { id: "all", url: "https://example.com", enabled: true });
+      encodeSetWebhookRequest(w, { id: "all", url: "https://example.com", enabled: true, allNamespaces: true });
       return { verb: Verb.SET_WEBHOOK, body: w.copy() };
     }
     const dead = this.#line.filter((one) => one.dead);

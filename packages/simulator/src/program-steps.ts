@@ -133,7 +133,15 @@ function randomBudget(rng: Rng): Command {
     ["tag", "risk:high"],
   ] as const);
   const limit = rng.oneIn(3) ? { perJobUsd: 2 } : { dailyUsd: rng.pick([3, 8, 20]) };
-  return { verb: "setBudget", scope, target, ...limit, onExceed: rng.pick(["hold", "hold", "reject", "alert_only"]) };
+  const of = scope === "queue" || limit.dailyUsd === 3 ? "default" : undefined;
+  return {
+    verb: "setBudget",
+    scope,
+    target,
+    of,
+    ...limit,
+    onExceed: rng.pick(["hold", "hold", "reject", "alert_only"]),
+  };
 }
 
 function randomUpdate(rng: Rng, job: JobSpec, mix: Mix): UpdateSpec {

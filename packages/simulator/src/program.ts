@@ -357,7 +357,7 @@ function randomBudget(rng: Rng): Command {
   const scope = rng.pick(["queue", "queue", "tag", "global"] as const);
   const target =
     scope === "queue" ? rng.pick(queues) : scope === "tag" ? rng.pick(["tenant:t1", "tenant=t2", "risk:high"]) : "*";
-  const of = rng.oneIn(4) ? "default" : undefined;
+  const of = rng.oneIn(4) || scope === "queue" ? "default" : undefined;
   if (rng.oneIn(3)) return { verb: "deleteBudget", scope, target, of };
   // A per-job limit with `reject` on a tag affects only acks; fetches continue.
   if (scope === "tag" && rng.oneIn(2))

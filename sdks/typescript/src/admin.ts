@@ -50,12 +50,24 @@ export class Batches extends BatchesBase {
 
 /**
  * Which jobs a budget covers: those in a queue, those with a tag (`key:value`), or all of them. You can also pass a
- * budget that `budgets.list` returned.
+ * budget that `budgets.list` returned, which also says whose budget it is.
  */
-export type BudgetScope = { queue: string } | { tag: string } | "global" | Pick<BudgetInfo, "scope" | "target">;
+export type BudgetScope =
+  | { queue: string }
+  | { tag: string }
+  | "global"
+  | Pick<BudgetInfo, "scope" | "target" | "namespace">;
+
+/** The options for setting or deleting a budget. */
+export interface BudgetOptions extends ChangeOptions {
+  /** Selects the global or tag budget that all namespaces share. Only the server's admin can do this. */
+  allNamespaces?: boolean;
+}
+
+const budgetOptionNames = { ...changeOptionNames, allNamespaces: true } as const;
 
 /** The limits of a budget. Set `dailyUsd`, `perJobUsd` or both. */
-export interface BudgetLimits extends ChangeOptions {
+export interface BudgetLimits extends BudgetOptions {
   /** The limit in US dollars per UTC day. */
   dailyUsd?: number;
   /** The limit in US dollars per job. */
@@ -68,10 +80,10 @@ export interface BudgetLimits extends ChangeOptions {
 export class Budgets extends BudgetsBase {
   /** Creates or replaces the budget of a scope. If the new limit is higher, jobs that were held can run again. */
   async set(scope: BudgetScope, limits: BudgetLimits): Promise<BudgetInfo> {
-    checkOptions("budgets.set", limits, { ...changeOptionNames, dailyUsd: true, perJobUsd: true, onExceed: true });
+    checkOptions("budgets.set", limits, { ...budgetOptionNames, dailyUsd: true, perJobUsd: true, onExceed: true });
     const { dailyUsd, perJobUsd, onExceed } = limits;
     for (const [name, usd] of Object.entries({ dailyUsd, perJobUsd })) if (usd !== undefined) checkedNumber(name, usd);
-    const request = { ...scopeFields(scope), dailyUsd, perJobUsd, onExceed };
+    const request = { allNamespaces: limits.allNamespaces, ...scopeFields(scope), dailyUsd, perJobUsd, onExceed };
     const { budget } = await this.caller.change(limits, (call, requestId) =>
       this.caller.stub(BudgetService).setBudget({ ...request, requestId }, call),
     );
@@ -79,18 +91,27 @@ export class Budgets extends BudgetsBase {
   }
 
   /** Deletes a budget and releases the jobs that it was holding. It succeeds even if the budget does not exist. */
-  async delete(scope: BudgetScope, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("budgets.delete", options, changeOptionNames);
-    const request = scopeFields(scope);
+  async delete(scope: BudgetScope, options: BudgetOptions = {}): Promise<void> {
+    checkOptions("budgets.delete", options, budgetOptionNames);
+    const request = { allNamespaces: options.allNamespaces, ...scopeFields(scope) };
     await this.caller.change(options, (call, requestId) =>
       this.caller.stub(BudgetService).deleteBudget({ ...request, requestId }, call),
     );
   }
 }
 
-function scopeFields(scope: BudgetScope): { scope: string; target: string } {
+function scopeFields(scope: BudgetScope): {
+  scope: string;
+  target: string;
+  namespace?: string;
+  allNamespaces?: boolean;
+} {
   if (scope === "global") return { scope, target: "*" };
-  if ("target" in scope) return { scope: scope.scope, target: scope.target };
+  if ("target" in scope) {
+    // Only a budget that the server has returned can be recognized as shared by its missing namespace.
+    const owner = "id" in scope && !scope.namespace ? { allNamespaces: true } : { namespace: scope.namespace };
+    return { scope: scope.scope, target: scope.target, ...owner };
+  }
   checkOptions("a budget's scope", scope, { queue: true, tag: true });
   return "queue" in scope ? { scope: "queue", target: checkedQueue(scope.queue) } : { scope: "tag", target: scope.tag };
 }

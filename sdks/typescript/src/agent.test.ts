@@ -102,6 +102,9 @@ test("budgets: jobs are held at the limit and come back when it is raised", asyn
   expect((await client.budgets.list()).map(({ target, exceeded }) => [target, exceeded])).toEqual([[queue, true]]);
   await client.budgets.delete({ queue });
   await client.budgets.delete(await client.budgets.set({ tag: "team:a" }, { dailyUsd: 1 }));
+  const shared = await client.budgets.set("global", { dailyUsd: 9, allNamespaces: true });
+  expect(shared.namespace).toBeFalsy();
+  await client.budgets.delete(shared);
   expect(await client.budgets.list()).toEqual([]);
 });
 
@@ -132,4 +135,14 @@ test("an approval policy holds what costs too much", async () => {
   expect((await client.agents.policies()).map(({ id }) => id)).toEqual([policy.id]);
   await client.agents.deletePolicy(policy.id);
   await expect(client.agents.deletePolicy(policy.id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
+});
+
+test("a deeply nested job records more paid steps at once than one update may have", async () => {
+  const worker = new Worker(client, { signals: false });
+  worker.handle<number, unknown>("nested", async (depth, { call, step }) => {
+    if (depth < 10) return await call("child", "nested", depth + 1);
+    const steps = Array.from({ length: 120 }, (_, i) => step(`s${i}`, ({ usage }) => usage({ costUsd: 0.01 })));
+    return (await Promise.all(steps)).length;
+  });
+  await during(worker, async () => expect(await client.call("nested", 0)).toBe(120));
 });

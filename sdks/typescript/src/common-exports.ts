@@ -1,5 +1,5 @@
 // The exports that the entry points for Node and for browsers have in common.
-export type { Access, Batches, BudgetLimits, BudgetScope, Budgets, CallerIdentity } from "./admin.js";
+export type { Access, Batches, BudgetLimits, BudgetOptions, BudgetScope, Budgets, CallerIdentity } from "./admin.js";
 export type { IterationOptions, Usage } from "./agent.js";
 export type { Agents, Limits, Webhooks } from "./calls.gen.js";
 export * from "./client.js";

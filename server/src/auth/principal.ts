@@ -128,7 +128,7 @@ export class Principal {
   get seesAll(): boolean {
     return this.prefix === "" && this.overAll;
   }
-  /** Reports whether its webhooks and approval policies are those of the whole server. */
+  /** Reports whether it can manage the webhooks and approval policies of the whole server. */
   get ownsServerSettings(): boolean {
     return this.seesAll;
   }
@@ -143,11 +143,12 @@ export class Principal {
  * only those of `default`. It selects another namespace to work in that one.
  */
 export class ConfinedAdmin extends Principal {
-  /** Without `ownsServer`, whatever it creates belongs to `default`. */
-  constructor(
-    { identity, namespace, session, token }: Pick<Principal, "identity" | "namespace" | "session" | "token">,
-    private readonly ownsServer = true,
-  ) {
+  constructor({
+    identity,
+    namespace,
+    session,
+    token,
+  }: Pick<Principal, "identity" | "namespace" | "session" | "token">) {
     super(identity, namespace, session, token);
   }
 
@@ -156,7 +157,7 @@ export class ConfinedAdmin extends Principal {
   }
 
   override get ownsServerSettings(): boolean {
-    return this.ownsServer && this.overAll;
+    return this.overAll;
   }
 }
 

@@ -26,6 +26,7 @@ const listPolicies = rpcCommand("listApprovalPolicies", {
       { title: "ENABLED", value: (row) => String(row.enabled) },
       { title: "QUEUE", value: (row) => row.queue ?? "" },
       { title: "TAG", value: (row) => (row.tag_key ? `${row.tag_key}=${row.tag_value ?? ""}` : "") },
+      { title: "NAMESPACE", value: (row) => row.namespace ?? "all", wide: true },
       { title: "OTHER CONDITIONS", value: otherConditions, wide: true },
       {
         title: "ANSWER WITHIN",

@@ -40,18 +40,16 @@ const limitFlag = (flag: string): FieldOverride => ({
 });
 
 /** Finds the budget that `corvo budget set` would replace. Several namespaces can have one for the same target. */
-async function findBudget(session: Session, scope: string, target: string) {
+async function findBudget(session: Session, scope: string, target: string, allNamespaces: boolean) {
   const budgets = (await session.client.call("listBudgets")).body.filter(
     (budget) => budget.scope === scope && (scope === "global" || budget.target === target),
   );
   if (budgets.length === 0) return undefined;
-  const who = (await session.client.call("whoAmI")).body;
-  // The budgets of the server's admin cover the whole server, unless it has several shards.
-  const isAdmin = who.server_admin && who.namespace === "default";
-  const isServerWide =
-    isAdmin && (await session.client.call("listNamespaces")).body.every(({ shard }) => shard === undefined);
-  const owner = isServerWide ? "" : who.namespace;
-  return budgets.find(({ namespace = "" }) => namespace === owner);
+  const own = (await session.client.call("whoAmI")).body.namespace;
+  const ownedBy = (owner: string) => budgets.find(({ namespace = "" }) => namespace === owner);
+  // The server owns the budget that its admin sets for another namespace's queue.
+  if (scope === "queue") return ownedBy(own) ?? ownedBy("");
+  return ownedBy(allNamespaces ? "" : own);
 }
 
 const setBudget = rpcCommand("setBudget", {
@@ -66,7 +64,7 @@ const setBudget = rpcCommand("setBudget", {
     "The scope is queue, tag or global. The target is a queue name, or a tag written as key:value. A global budget has no target. A new budget needs --daily, --per-job or both.",
     "Settings that you do not pass stay as they are. To remove one of the two limits, pass --daily none or --per-job none.",
     "Jobs held by a daily budget resume on the next day (UTC), when you raise the limit, or when you approve them.",
-    "On a sharded server, a budget covers only one namespace. Admins must name that namespace for a tag or global budget, for example with --namespace default.",
+    "A budget covers one namespace. With --all-namespaces, all namespaces share it, so any of them can use it up.",
   ],
   omit: ["namespace"],
   overrides: {
@@ -81,7 +79,7 @@ const setBudget = rpcCommand("setBudget", {
       await guardQueueName(session, target, `corvo budget set queue ${target}`);
     }
     // The API replaces all settings at once.
-    const current = await findBudget(session, String(request.scope), target);
+    const current = await findBudget(session, String(request.scope), target, request.all_namespaces === true);
     for (const name of ["daily_usd", "per_job_usd", "on_exceed"] as const)
       if (request[name] === undefined) request[name] = current?.[name];
   },

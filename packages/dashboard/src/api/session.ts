@@ -28,9 +28,9 @@ export class Session {
     return this.methods.get(path)?.allowed ?? false;
   }
 
-  /** The namespace of the webhooks and budgets that the user adds. Empty: the whole server. */
-  get owner(): string {
-    return this.who.serverAdmin && this.who.namespace === "default" ? "" : this.who.namespace;
+  /** Whether the user can add webhooks and budgets that cover all namespaces. */
+  get mayCoverAllNamespaces(): boolean {
+    return this.who.serverAdmin && this.who.namespace === "default";
   }
 
   /**

@@ -13,7 +13,7 @@ function octal(character: string): string {
 }
 
 /** A flag has its own type, so that a name can never be mistaken for one. */
-interface Flag {
+export interface Flag {
   readonly words: readonly string[];
 }
 

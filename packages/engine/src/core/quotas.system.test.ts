@@ -12,12 +12,18 @@ import { quotaExceeded } from "./quotas.js";
 const webhook = (namespace?: string) => ({
   verb: Verb.SET_WEBHOOK,
   namespace,
-  body: toBinary(SetWebhookRequestSchema, create(SetWebhookRequestSchema, { url: "http://h" })),
+  body: toBinary(
+    SetWebhookRequestSchema,
+    create(SetWebhookRequestSchema, { url: "http://h", allNamespaces: !namespace }),
+  ),
 });
 const policy = (namespace?: string) => ({
   verb: Verb.SET_POLICY,
   namespace,
-  body: toBinary(SetApprovalPolicyRequestSchema, create(SetApprovalPolicyRequestSchema, { name: "p" })),
+  body: toBinary(
+    SetApprovalPolicyRequestSchema,
+    create(SetApprovalPolicyRequestSchema, { name: "p", allNamespaces: !namespace }),
+  ),
 });
 const many = <T>(count: number, one: T): T[] => Array.from({ length: count }, () => one);
 
@@ -25,7 +31,7 @@ const budget = (namespace: string, target: string) => ({
   verb: Verb.SET_BUDGET,
   body: toBinary(
     SetBudgetRequestSchema,
-    create(SetBudgetRequestSchema, { scope: "tag", target, dailyUsd: 1, namespace }),
+    create(SetBudgetRequestSchema, { scope: "tag", target, dailyUsd: 1, namespace, allNamespaces: !namespace }),
   ),
 });
 const told = (bench: Bench, commands: readonly { verb: Verb; namespace?: string; body: Uint8Array }[]) =>
@@ -69,8 +75,8 @@ test("a namespace that has all its budgets takes none from others, and many name
     "The namespaces of this server already have 10000 budgets in total, and the limit is 10000. Delete the ones that you no longer need.",
   ]);
   expect(told(bench, [budget("a", "n:1")])).toEqual([]);
-  expect(told(bench, all("default", 1001))).toEqual([
-    "This namespace already has 1000 budgets, and the limit is 1000. Delete the ones that you no longer need.",
+  expect(told(bench, all("default", 10_001))).toEqual([
+    "This namespace already has 10000 budgets, and the limit is 10000. Delete the ones that you no longer need.",
   ]);
   expect(told(bench, all("", 1001))).toEqual([]);
   const remove = {

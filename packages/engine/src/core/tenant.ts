@@ -1,7 +1,15 @@
 // Tenants and namespaces. Every command and query runs for a tenant, which determines what it can see. Namespaces are
 // numbered on first use, and rows refer to them by number.
 
-import { commandFlags, isServerChainId, rangeIs, readQueueScope } from "@corvo/protocol";
+import {
+  commandFlags,
+  isServerChainId,
+  namespaceIn,
+  type Refusal,
+  rangeIs,
+  readQueueScope,
+  refuse,
+} from "@corvo/protocol";
 import type { State } from "./state.js";
 import { defineTable } from "./table.js";
 import { noNamespace, wholeServer } from "./tables/entities.js";
@@ -103,9 +111,21 @@ function scopedTenant(namespace: number, queueScope: string): Tenant {
 const scoped = new Map<string, Tenant>();
 const scopedMax = 1000;
 
-/** Returns the owner of a webhook or policy that this tenant creates: its namespace, or `wholeServer` for an admin. */
-export function ownerNumber({ allNamespaces, isConfinedAdmin, namespace }: Tenant): number {
-  return allNamespaces || isConfinedAdmin ? wholeServer : namespace;
+/** Returns the owner of a new budget, webhook or policy: the tenant's namespace, or `wholeServer` if an admin asks for that. */
+export function requestedOwner(tenant: Tenant, allNamespaces: boolean): number | Refusal {
+  if (!allNamespaces) return tenant.namespace;
+  if (isServerAdmin(tenant)) return wholeServer;
+  const message = `Only an admin of the "default" namespace can use "all_namespaces", and only without selecting another namespace. Omit the field to cover one namespace.`;
+  return refuse("FORBIDDEN", message, { field: "all_namespaces" });
+}
+
+function isServerAdmin({ allNamespaces, isConfinedAdmin }: Tenant): boolean {
+  return allNamespaces || isConfinedAdmin;
+}
+
+/** Reports whether the server's admin names a queue outside `default`, such as `acme::mail`. */
+export function namesOtherNamespace(tenant: Tenant, queue: string): boolean {
+  return isServerAdmin(tenant) && isOther(namespaceIn(queue));
 }
 
 /** Returns the name of the tenant's namespace, or an empty string if the tenant can access all namespaces. */
@@ -161,7 +181,8 @@ export function canAccessOwner({ allNamespaces, namespace }: Tenant, owner: numb
 /** Returns a filter for the full names of a namespace's queues, or undefined if the caller may see everything. */
 export function queuesOf(namespace: string): ((queue: string) => boolean) | undefined {
   if (namespace === "") return undefined;
-  if (namespace === defaultNamespace) return (queue) => queue !== "" && !queue.includes("::");
+  // `Billing::Invoice` is a queue of `default`, whereas `acme::` stands for an event of that namespace without a queue.
+  if (namespace === defaultNamespace) return (queue) => queue !== "" && namespaceIn(`${queue}*`) === "";
   const prefix = `${namespace}::`;
   return (queue) => queue.startsWith(prefix) && queue !== prefix;
 }

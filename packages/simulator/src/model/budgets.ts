@@ -205,12 +205,13 @@ export function enforcePerJobBudget(state: State, job: Job): boolean {
   return action !== undefined;
 }
 
-/** Replaces a step's reservation, if it has one, with its usage. Without a report, the reservation is the usage. */
+/** Replaces a step's reservation, if it has one, with its usage. If the cost is unknown, it is the reservation. */
 export function chargeStep(state: State, job: Job, step: Step, reported: UsageReport | undefined): void {
   const wasReserved = step.reservedNanos > 0;
-  const usage = reported ?? { costUsd: step.reservedNanos / 1e9 };
+  const lacksCost = !reported || (nanos(reported.costUsd) === 0 && (reported.inputTokens ?? 0) > 0);
+  const usage = lacksCost ? { ...reported, costUsd: step.reservedNanos / 1e9 } : reported;
   if (wasReserved) job.reservedMade = ++state.made;
-  step.costEstimated ||= wasReserved && !reported;
+  step.costEstimated ||= wasReserved && lacksCost;
   const wasCovered = nanos(usage.costUsd) <= step.reservedNanos;
   step.reservedNanos = 0;
   if (!isReport(usage)) return;
@@ -245,6 +246,13 @@ export function exceededBy(state: State, job: Job, amount: number, withReserved 
       spent(state, budget) + amount + (withReserved ? reservedIn(state, budget) : 0) > (budget.daily ?? Infinity),
   );
   const limits = daily.map((budget) => limitOf("daily", budget));
+  for (const budget of budgetsOf(state, job)) {
+    if (budget.namespace !== "" || budget.scope === "queue" || budget.daily === undefined) continue;
+    const share = Math.min(budget.daily / 4, (budget.daily - spent(state, budget)) / 2);
+    const neighbours = state.unfinished().filter(({ queue }) => namespaceOf(queue) === namespaceOf(job.queue));
+    const reserved = withReserved ? Math.min(reservedBy(neighbours), reservedIn(state, budget)) : 0;
+    if (reserved + amount > share) limits.push(limitOf("share", budget));
+  }
   for (const one of withAncestors(state, job)) {
     const family = state.unfinished().filter((other) => other === one || other.lineage?.ancestors.includes(one));
     const added = amount + (withReserved ? reservedBy(family) : 0);

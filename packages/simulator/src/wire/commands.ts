@@ -72,6 +72,9 @@ function requestOf(command: Command, prepare: (one: WireCommand) => WireCommand)
   switch (command.verb) {
     case "enqueue":
       return { ...command.job, requestId: command.requestId };
+    case "setBudget":
+    case "deleteBudget":
+      return { ...command, isShared: !command.of };
     case "revise":
       return { ...command, revise: true };
     case "scheduleSlots":

@@ -11,6 +11,8 @@ export type Fields = Record<string, unknown>;
 const renamed: Record<string, string> = {
   "SetBudgetRequest.namespace": "of",
   "DeleteBudgetRequest.namespace": "of",
+  "SetBudgetRequest.all_namespaces": "isShared",
+  "DeleteBudgetRequest.all_namespaces": "isShared",
   "LifecycleStreamRequest.request_id": "correlation",
   "LifecycleStreamRequest.retry_id": "requestId",
 };

@@ -75,6 +75,7 @@ class Budgets(BudgetsBase):
         daily_usd: float | None = None,
         per_job_usd: float | None = None,
         on_exceed: OnExceed = "hold",
+        all_namespaces: bool = False,
         request_id: str | None = None,
     ) -> BudgetInfo:
         """Creates or replaces a budget. If the new limit is higher, jobs that were held can run again.
@@ -83,17 +84,30 @@ class Budgets(BudgetsBase):
             queue, tag: The queue, or the tag as `key:value`, whose jobs the budget covers. The default is all jobs.
             daily_usd, per_job_usd: The limits in US dollars per UTC day and per job. Set at least one of them.
             on_exceed: Whether exceeding the budget holds jobs, rejects requests, or only emits an event.
+            all_namespaces: Makes all namespaces share a global or tag budget. Only the server's admin can do this.
         """
         scope, target = _scope(queue, tag)
         request = budget_pb2.SetBudgetRequest(
-            scope=scope, target=target, daily_usd=daily_usd, per_job_usd=per_job_usd, on_exceed=on_exceed
+            scope=scope,
+            target=target,
+            daily_usd=daily_usd,
+            per_job_usd=per_job_usd,
+            on_exceed=on_exceed,
+            all_namespaces=all_namespaces,
         )
         return decode_budget_info((await self._change(request, budget_pb2.SetBudgetResponse, request_id)).budget)
 
-    async def delete(self, *, queue: str | None = None, tag: str | None = None, request_id: str | None = None) -> None:
+    async def delete(
+        self,
+        *,
+        queue: str | None = None,
+        tag: str | None = None,
+        all_namespaces: bool = False,
+        request_id: str | None = None,
+    ) -> None:
         """Deletes a budget and releases the jobs that it was holding. It succeeds even if the budget does not exist."""
         scope, target = _scope(queue, tag)
-        request = budget_pb2.DeleteBudgetRequest(scope=scope, target=target)
+        request = budget_pb2.DeleteBudgetRequest(scope=scope, target=target, all_namespaces=all_namespaces)
         await self._change(request, budget_pb2.DeleteBudgetResponse, request_id)
 
 

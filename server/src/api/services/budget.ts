@@ -1,14 +1,10 @@
-// Sets, deletes and lists budgets. The summaries of usage and billing are in `usage.ts`.
+// Lists budgets. The summaries of usage and billing are in `usage.ts`.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { HandlerContext } from "@connectrpc/connect";
 import type { Reads } from "@corvo/engine";
-import { BudgetSchema, BudgetService, type ListBudgetsResponseSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
+import { BudgetSchema, type BudgetService, type ListBudgetsResponseSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { toMessage } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
-import { ConfinedAdmin } from "../../auth/principal.js";
-import { chosenNamespace } from "../../rpc/admin-caller.js";
-import { commands } from "../../rpc/commands.js";
 import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { Handlers } from "../../rpc/service.js";
@@ -16,25 +12,11 @@ import { callOf } from "../../util/call-context.js";
 import { billingSummary, usageSummary } from "./usage.js";
 
 export function budgetService(deps: RpcDeps): Handlers<typeof BudgetService> {
-  const changes = commands(deps, BudgetService);
   return {
-    setBudget: (request, context) => changes.setBudget(request, inNamedNamespace(context)),
-    deleteBudget: (request, context) => changes.deleteBudget(request, inNamedNamespace(context)),
     listBudgets: (_request, context) => listBudgets(readsOf(deps, callOf(context)), deps.nowMs()),
     getUsageSummary: (request, context) => usageSummary(deps, callOf(context), request),
     getBillingSummary: (request, context) => billingSummary(deps, callOf(context), request),
   };
-}
-
-/**
- * With several shards, no budget can cover the whole server, so the engine rejects an admin's. An admin who names the
- * namespace `default` in the request sets the budget of that namespace instead.
- */
-function inNamedNamespace(context: HandlerContext): HandlerContext {
-  const call = callOf(context);
-  if (call.principal instanceof ConfinedAdmin && chosenNamespace(call) !== "")
-    call.principal = new ConfinedAdmin(call.principal, false);
-  return context;
 }
 
 async function listBudgets(reads: Reads, nowMs: number): Promise<MessageInitShape<typeof ListBudgetsResponseSchema>> {

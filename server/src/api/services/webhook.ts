@@ -158,8 +158,8 @@ function assertMayChange(deps: ServiceDeps, call: Call, id: string): void {
 
 /**
  * Callers of `default` may choose the ID of a new webhook. An engine rejects the IDs of other namespaces in its own shard,
- * and this rejects those in other shards. Otherwise an admin who meant to change a tenant's webhook would create one for the
- * whole server.
+ * and this rejects those in other shards. Otherwise an admin who meant to change a tenant's webhook would create one in
+ * `default`.
  */
 function assertIdIsNotElsewhere({ shard, shards }: ServiceDeps, id: string): void {
   if (id === "" || shard.number !== 0) return;

@@ -2,13 +2,15 @@
 import { type Budget, BudgetSchema, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { useAdd } from "../../components/add.js";
 import { Dialog } from "../../components/dialog.js";
 import { useEdit } from "../../components/edit.js";
 import { Select, TextField } from "../../components/form.js";
+import { useWatched } from "../../live/client.js";
 import { typedName } from "../../words/typed.js";
-import { budgetExists, namespaceToName, readBudget, useBudgetOwner } from "./owner.js";
+import { budgetExists, readBudget, selectOwner } from "./owner.js";
 
 const scopes = [
   { value: "queue", label: "A queue" },
@@ -38,10 +40,14 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
   const [perJob, setPerJob] = useState(budget?.perJobUsd?.toString() ?? "");
   const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
-  const own = useBudgetOwner();
-  const namespace = namespaceToName(budget, own);
+  const [isShared, setShared] = useState(false);
+  const { who, mayCoverAllNamespaces } = useSession();
+  const isSharded = (useWatched("cluster")?.shards ?? 1) > 1;
+  const mayShare = !budget && mayCoverAllNamespaces && !isSharded && scope !== "queue";
+  const owner = budget?.namespace ?? (mayShare && isShared ? "" : who.namespace);
+  const { fields, flags } = selectOwner(owner, who.namespace);
   const budgetTarget = scope === "global" ? "*" : typedName(target, budget?.target);
-  const { add, isTaken } = useAdd(`${scope} ${budgetTarget}`, () => budgetExists(scope, budgetTarget, own));
+  const { add, isTaken } = useAdd(`${owner} ${scope} ${budgetTarget}`, () => budgetExists(scope, budgetTarget, owner));
   const takenError = isTaken ? "This budget already exists. Edit it from the list instead" : undefined;
   const dailyUsd = dollars(daily);
   const perJobUsd = dollars(perJob);
@@ -55,15 +61,15 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
         : (wrong(dailyUsd) ?? wrong(perJobUsd));
   const set = call(
     BudgetService.method.setBudget,
-    { scope, target: budgetTarget, namespace, dailyUsd, perJobUsd, onExceed },
-    namespace !== ""
+    { scope, target: budgetTarget, ...fields, dailyUsd, perJobUsd, onExceed },
+    flags === undefined
       ? ""
       : corvo(
           ...["budget", "set", scope, scope !== "global" && (budgetTarget || "NAME")],
           ...flag("daily", dailyUsd ?? (budget?.dailyUsd !== undefined && "none")),
           ...flag("per-job", perJobUsd ?? (budget?.perJobUsd !== undefined && "none")),
           ...flag("on-exceed", onExceed),
-          ...flag("n", own.namespaceFlag),
+          ...flags,
         ),
   );
   return (
@@ -82,6 +88,17 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
           value={target}
           onText={setTarget}
         />
+      )}
+      {mayShare && (
+        <label className="row">
+          <input
+            type="checkbox"
+            className="check"
+            checked={isShared}
+            onChange={(event) => setShared(event.target.checked)}
+          />
+          Share between all namespaces
+        </label>
       )}
       {takenError && (
         <p className="tone s-dead" role="alert">

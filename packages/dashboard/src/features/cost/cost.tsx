@@ -26,17 +26,15 @@ import { useQueryParameter } from "../../router/location.js";
 import { amount, count, duration, money } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
 import { BudgetDialog } from "./budget-dialog.js";
-import { namespaceToName, useBudgetOwner } from "./owner.js";
+import { selectOwner } from "./owner.js";
 
 const { listBudgets, getUsageSummary, setBudget, deleteBudget } = BudgetService.method;
 
-/** The command line cannot name the owner of a budget. */
-const removeIn = (namespace: string, { scope, target }: Budget, namespaceFlag: string | undefined) =>
-  call(
-    deleteBudget,
-    { scope, target, namespace },
-    namespace !== "" ? "" : corvo("budget", "delete", scope, scope !== "global" && target, ...flag("n", namespaceFlag)),
-  );
+function removeCall({ scope, target, namespace }: Budget, own: string) {
+  const { fields, flags } = selectOwner(namespace, own);
+  const command = flags ? corvo("budget", "delete", scope, scope !== "global" && target, ...flags) : "";
+  return call(deleteBudget, { scope, target, ...fields }, command);
+}
 
 const periods = [
   { value: "24h", label: "24 hours" },
@@ -193,8 +191,8 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
   const now = useNow();
   const [toDelete, setToDelete] = useState<Budget>();
   const session = useSession();
-  const own = useBudgetOwner();
-  const remove = (budget: Budget) => removeIn(namespaceToName(budget, own), budget, own.namespaceFlag);
+  const own = session.who.namespace;
+  const remove = (budget: Budget) => removeCall(budget, own);
   if (budgets.length === 0)
     return (
       <Empty title="No budgets yet" command="corvo budget set queue agents.research --daily 10">
@@ -202,7 +200,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       </Empty>
     );
   const columns: Column<Budget>[] = [
-    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, own.owner)}</b> },
+    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, own)}</b> },
     {
       title: "Daily limit",
       phone: 3,
@@ -246,7 +244,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
         <Menu
           kind="quiet"
           icon="more"
-          label={`Actions for ${budgetName(budget, own.owner)}`}
+          label={`Actions for ${budgetName(budget, own)}`}
           items={[
             {
               label: "Edit",
@@ -272,7 +270,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       <DataTable label="Budgets" layout="t-budgets" columns={columns} rows={budgets} idOf={({ id }) => id} />
       {toDelete && (
         <Dialog
-          title={`Delete the budget for ${budgetName(toDelete, own.owner)}`}
+          title={`Delete the budget for ${budgetName(toDelete, own)}`}
           action="Delete budget"
           danger
           onClose={() => setToDelete(undefined)}

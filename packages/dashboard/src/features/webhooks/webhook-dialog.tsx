@@ -2,6 +2,7 @@
 import { type Webhook, WebhookSchema, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { corvo, flag } from "../../api/shell.js";
 import { useAct } from "../../components/act.js";
 import { Dialog } from "../../components/dialog.js";
@@ -23,6 +24,8 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   const [queues, setQueues] = useState(webhook?.queues.join(", ") ?? "");
   const [enabled, setEnabled] = useState(webhook?.enabled ?? true);
   const [secret, setSecret] = useState("");
+  const [allNamespaces, setAllNamespaces] = useState(false);
+  const { mayCoverAllNamespaces } = useSession();
   const isUrl = /^https?:\/\/[^\s/]+/.test(url.trim());
   const [eventNames, queueNames] = [namesIn(events, webhook?.events), namesIn(queues, webhook?.queues)];
   const set = call(
@@ -33,6 +36,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       events: eventNames,
       queues: queueNames,
       enabled,
+      allNamespaces,
       retryLimit: webhook?.retryLimit ?? 20, // the default of `corvo webhook set`
       generateSecret: webhook === undefined,
     },
@@ -40,6 +44,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       ...["webhook", "set", url.trim() || "URL", ...flag("id", webhook?.id)],
       ...eventNames.flatMap((event) => flag("event", event)),
       ...queueNames.flatMap((queue) => flag("queue", queue)),
+      ...flag("all-namespaces", allNamespaces),
       // The command keeps the settings that it does not name.
       ...flag("event", webhook !== undefined && eventNames.length === 0 && "*"),
       ...flag("all-queues", Boolean(webhook?.queues.length) && queueNames.length === 0),
@@ -82,6 +87,17 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       <TextField label="URL" type="url" value={url} onText={setUrl} placeholder="https://example.com/corvo" />
       <TextField label="Event types (* for all)" value={events} onText={setEvents} />
       <TextField label="Queues" value={queues} onText={setQueues} placeholder="All queues" />
+      {!webhook && mayCoverAllNamespaces && (
+        <label className="row">
+          <input
+            type="checkbox"
+            className="check"
+            checked={allNamespaces}
+            onChange={(event) => setAllNamespaces(event.target.checked)}
+          />
+          Include all namespaces
+        </label>
+      )}
       <label className="row">
         <input
           type="checkbox"

@@ -16,8 +16,9 @@ import { wholeServer } from "../../core/tables/entities.js";
 import { readTags } from "../../core/tags.js";
 import {
   canAccessOwner,
+  namesOtherNamespace,
   ownerName,
-  ownerNumber,
+  requestedOwner,
   serverTenant,
   type Tenant,
   tenantName,
@@ -44,7 +45,9 @@ const indexes = perEntry(() => new Map<number, PolicyIndex>());
 
 export function addPolicy(s: State, request: SetApprovalPolicyRequest) {
   if (request.name === "") return refuse("INVALID_POLICY", "name is required", { field: "name" });
-  const owner = ownerNumber(s.tenant);
+  // Clients of Corvo 0.3 reach another namespace through the queue's full name.
+  const owner = requestedOwner(s.tenant, request.allNamespaces || namesOtherNamespace(s.tenant, request.queue));
+  if (typeof owner !== "number") return owner;
   const { own, ofOthers } = policyTable.share(s, owner);
   const value = encode(SetApprovalPolicyRequestSchema, request);
   const refusal =

@@ -11,7 +11,7 @@ import { defineTable, type RowIn } from "../../core/table.js";
 import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
-import { defaultNamespace } from "../../core/tenant.js";
+import { defaultNamespace, isOther } from "../../core/tenant.js";
 import { agentCostOf, ancestorsOf, descendantsOf, lineageOf, maxCostOf } from "../../lifecycle/inheritance.js";
 import { averageCost, dayMs } from "./usage.js";
 
@@ -89,11 +89,11 @@ function index(s: State, { scope, target, namespace }: BudgetKey, budget: Budget
   else own.tagKeys.set(hash, count);
 }
 
-/** A namespace may have 1,000 budgets. The whole server may have 10,000, and so may all other namespaces together. */
+/** A namespace may have 1,000 budgets. `default` and the server may each have 10,000, and so may all other namespaces together. */
 export function budgetQuotaRefusal(s: State, namespace: string): Refusal | undefined {
   const count = (owner: string): number => byOwner(s).get(owner)?.rows.size ?? 0;
   const ofOthers = budgetTable.count(s) - count("") - count(defaultNamespace);
-  return quotaExceeded("budgets", namespace, count(namespace), namespace === "" ? 10_000 : 1000, ofOthers, 10_000);
+  return quotaExceeded("budgets", namespace, count(namespace), isOther(namespace) ? 1000 : 10_000, ofOthers, 10_000);
 }
 
 export function dayOf(ms: number): number {

@@ -193,12 +193,12 @@ export function reserve(s: State, row: number, step: string, nanos: number): Den
   const isExceeded = ({ spent, max }: SpendingLimit): boolean => spent + nanos > max;
   const first = limits.find(isExceeded);
   if (first === undefined) return { action: "wait" };
-  if (first.kind === "daily") alertOnceADay(s, row, first.budget!);
+  if (first.kind !== "per_job") alertOnceADay(s, row, first.budget!);
   const action = first.onExceed === OnExceed.reject ? "reject" : "hold";
   const exceeded = action === "reject" ? [first] : all.filter(isExceeded);
-  const names = new Set(exceeded.slice(0, namedLimitsMax).map(describeLimit));
-  if (exceeded.length > namedLimitsMax) names.add("further limits");
-  const message = `step ${JSON.stringify(step)} needs $${usdOf(nanos)}, which would exceed ${[...names].join(" and ")}`;
+  const names = [...new Set(exceeded.map(describeLimit))];
+  if (names.length > namedLimitsMax) names.splice(namedLimitsMax, Infinity, "further limits");
+  const message = `step ${JSON.stringify(step)} needs $${usdOf(nanos)}, which would exceed ${names.join(" and ")}`;
   return { action, step, nanos, message, keys: [...new Set(exceeded.map(limitKey))] };
 }
 

@@ -118,5 +118,5 @@ function explain({ s, row, nowMs }: ExplainSubject, hold: Hold): Reason {
 function endsAtMidnight(s: State, row: number, hold: Hold): boolean {
   if (hold.kind !== HoldKind.RESERVATION) return hold.kind === HoldKind.BUDGET;
   const nanos = nanosOf(hold.amountUsd);
-  return spendingLimits(s, row).every(({ kind, spent, max }) => (kind === "daily" ? 0 : spent) + nanos <= max);
+  return spendingLimits(s, row).every(({ kind, spent, max }) => (kind === "per_job" ? spent : 0) + nanos <= max);
 }

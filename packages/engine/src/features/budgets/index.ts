@@ -1,6 +1,11 @@
 // Budgets limit the cost that jobs report, per day and per job. This file has their commands and queries.
 
-import { BudgetSchema, BudgetService, type SetBudgetRequest } from "@corvo/gen/corvo/v1/budget_pb.js";
+import {
+  BudgetSchema,
+  BudgetService,
+  type DeleteBudgetRequest,
+  type SetBudgetRequest,
+} from "@corvo/gen/corvo/v1/budget_pb.js";
 import { entityId, isRefusal, namespaceIn, quoted, type Refusal, refuse, toMessage } from "@corvo/protocol";
 import { isTagWorkSpent } from "../../core/command.js";
 import { command, defineFeature, onTimer } from "../../core/feature.js";
@@ -14,11 +19,14 @@ import {
   defaultNamespace,
   isOther,
   mayKnow,
+  namesOtherNamespace,
   ownNameFor,
   queuesOf,
+  requestedOwner,
   type Tenant,
   tenantName,
 } from "../../core/tenant.js";
+import { exportLineage } from "../../lifecycle/inheritance.js";
 import { requireNamespace, SplitImpossible } from "../shards/split.js";
 import {
   addBudget,
@@ -62,17 +70,17 @@ import {
 } from "./holds.js";
 import {
   checkReservations,
-  descendantReservationTable,
   recountReservations,
   reservationTable,
   reservedInQueues,
+  reservedTotalTable,
 } from "./reservations.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
 
 export const budgets = defineFeature({
-  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, descendantReservationTable],
+  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, reservedTotalTable],
   jobFlags: [heldByBudget, overridesBudget, reservesFirst, limitsDescendants],
   holds: budgetHolds,
   commands: [
@@ -86,13 +94,13 @@ export const budgets = defineFeature({
         removeBudget(s, budget);
         budgetChanged(s, key);
       } else if (
-        tenantName(s, s.tenant) === defaultNamespace &&
+        key.namespace === defaultNamespace &&
         findBudget(s, ofServer) !== undefined &&
         canSee(s, s.tenant, ofServer)
       )
         return refuse(
           "FORBIDDEN",
-          `This budget applies to the whole server. Only an admin of the "default" namespace can delete it.`,
+          `This budget applies to the whole server. Only an admin of the "default" namespace can delete it, by setting "all_namespaces" (--all-namespaces).`,
         );
       return { status: "deleted" };
     }),
@@ -140,6 +148,7 @@ export const budgets = defineFeature({
             Math.max(nowMs, s.logTimeMs),
           ),
     spentTodayUsd: (s, _tenant, isWanted?: (queue: string) => boolean): number => usdOf(spentToday(s, isWanted)),
+    exportLineage,
     usageSince,
     usageWalk: (s, _tenant, fromMs: number, by: UsageGrouping | undefined, isWanted?: (queue: string) => boolean) =>
       new UsageWalk(s, fromMs, by, isWanted),
@@ -224,12 +233,21 @@ function setBudget(s: State, request: SetBudgetRequest) {
   return { budget: toMessage(BudgetSchema, readBudget(s, s.tenant, budget, s.logTimeMs)) };
 }
 
-/** Returns which budget a request means. An admin of all namespaces names its owner, and other callers own it themselves. */
-function requestedBudget(s: State, request: BudgetKey): BudgetKey | Refusal {
-  const { scope } = request;
+/** Returns which budget a request means. It belongs to the request's namespace, unless an admin names another owner. */
+function requestedBudget(s: State, request: SetBudgetRequest | DeleteBudgetRequest): BudgetKey | Refusal {
+  const { scope, allNamespaces } = request;
   const target = scope === "global" ? "*" : request.target;
+  const owner = requestedOwner(s.tenant, allNamespaces);
+  if (isRefusal(owner)) return owner;
   const refusal = s.tenant.isConfinedAdmin ? shardedBudgetRefusal(s, request) : undefined;
   if (refusal !== undefined) return refusal;
+  // The server owns an admin's budget for `acme::mail`, so that the tenant cannot raise it.
+  if (request.namespace === "" && (scope === "queue" ? namesOtherNamespace(s.tenant, target) : allNamespaces))
+    return { scope, target, namespace: "" };
+  if (allNamespaces) {
+    const message = `A budget for a queue or for a named namespace cannot cover all namespaces. Omit "all_namespaces", or use a global or tag budget without "namespace".`;
+    return refuse("INVALID_BUDGET", message, { field: "all_namespaces" });
+  }
   const caller = tenantName(s, s.tenant);
   if (caller !== "" && request.namespace !== "" && request.namespace !== caller)
     return refuse(
@@ -237,36 +255,32 @@ function requestedBudget(s: State, request: BudgetKey): BudgetKey | Refusal {
       `You can only manage budgets in your own namespace, "${caller}". Omit the namespace field.`,
       { field: "namespace" },
     );
-  const namespace = caller || request.namespace;
+  const namespace = caller || request.namespace || defaultNamespace;
   const prefix = `${namespace}::`;
-  if (scope !== "queue" || namespace === "" || target === "") return { scope, target, namespace };
+  if (scope !== "queue" || target === "") return { scope, target, namespace };
   if (namespace !== defaultNamespace)
     return { scope, target: target.startsWith(prefix) ? target : prefix + target, namespace };
-  return target.includes("::")
+  return namespaceIn(target) !== ""
     ? refuse("FORBIDDEN", `queue "${target}" is in another namespace`, { field: "target" })
     : { scope, target, namespace };
 }
 
-function shardedBudgetRefusal(s: State, { scope, target, namespace }: BudgetKey): Refusal | undefined {
-  const field = "namespace";
+function shardedBudgetRefusal(s: State, request: SetBudgetRequest | DeleteBudgetRequest): Refusal | undefined {
+  const { scope, target, namespace, allNamespaces } = request;
   if (isOther(namespace)) {
     const message = `The budget is in another namespace. On a sharded server, a request can use only one namespace, so ${selectNamespaceHint(`"${namespace}"`)}.`;
-    return refuse("UNSUPPORTED", message, { field });
+    return refuse("UNSUPPORTED", message, { field: "namespace" });
   }
   if (scope === "queue") return foreignNameRefusal(s, "queue", target, "target");
-  if (namespace === defaultNamespace) return undefined;
-  const message = `On a sharded server, a global or tag budget cannot cover the whole server. Create the budget in one namespace: ${selectNamespaceHint("the namespace")}, even if it is "default".`;
-  return refuse("UNSUPPORTED", message, { field });
+  if (!allNamespaces) return undefined;
+  const message = `On a sharded server, a budget cannot cover the whole server. Omit "all_namespaces", and set a budget in each namespace.`;
+  return refuse("UNSUPPORTED", message, { field: "all_namespaces" });
 }
 
 /** A server-wide budget reveals what all namespaces spend, so `default` sees it only if that is all its own cost. */
-function canSee(s: State, tenant: Tenant, { scope, target, namespace }: BudgetKey): boolean {
+function canSee(s: State, tenant: Tenant, { namespace }: BudgetKey): boolean {
   const caller = tenantName(s, tenant);
-  if (caller === "" || caller === namespace) return true;
-  return (
-    mayKnow(caller, namespace) &&
-    (s.queues.size === s.queues.countOf(0) || (scope === "queue" && !target.includes("::")))
-  );
+  return caller === "" || caller === namespace || (mayKnow(caller, namespace) && s.queues.size === s.queues.countOf(0));
 }
 
 function readBudget(s: State, tenant: Tenant, budget: BudgetRow, nowMs: number) {

@@ -23,20 +23,26 @@ export const reservationTable = defineTable({
 });
 type Reservation = RowIn<typeof reservationTable>;
 
-/** The total that the descendants of a job have reserved. The key is the job's sequence number. */
-export const descendantReservationTable = defineTable({
+/** The total that a job's descendants or a namespace's jobs have reserved. The key is `(job's seq, 0)` or `(0, namespace)`. */
+export const reservedTotalTable = defineTable({
   kind: 49,
   owner: "server",
   numbers: ["nanos"],
   shard: () => undefined,
 });
 
-function countForAncestors(s: State, row: number, nanos: number): void {
-  for (const seq of lineageOf(s, row).ancestors) {
-    const total = descendantReservationTable.findOrAdd(s, noNamespace, numericKey(seq));
+function countInTotals(s: State, row: number, nanos: number): void {
+  const add = (key: Uint8Array): void => {
+    const total = reservedTotalTable.findOrAdd(s, noNamespace, key);
     total.nanos += nanos;
     if (total.nanos <= 0) total.remove();
-  }
+  };
+  add(numericKey(0, s.queueOfJob(row).namespace));
+  for (const seq of lineageOf(s, row).ancestors) add(numericKey(seq));
+}
+
+function reservedTotal(s: State, key: Uint8Array): number {
+  return reservedTotalTable.find(s, noNamespace, key)?.nanos ?? 0;
 }
 
 function reservationOf(s: State, row: number): Reservation | undefined {
@@ -59,7 +65,7 @@ export function setReservation(s: State, row: number, nanos: number): void {
 export function uncountReservation(s: State, row: number): void {
   const old = reservationOf(s, row);
   if (old === undefined) return;
-  countForAncestors(s, row, -old.nanos);
+  countInTotals(s, row, -old.nanos);
   for (const budget of jobBudgets(s, row))
     if (old.serial > budget.reservedSince) budget.reserved = Math.max(0, budget.reserved - old.nanos);
 }
@@ -69,7 +75,7 @@ export function countReservation(s: State, row: number, nanos = reservedByJob(s,
   if (nanos <= 0) return;
   const seq = s.jobs.seq(row);
   Object.assign(reservationTable.add(s, noNamespace, numericKey(seq)), { seq, nanos });
-  countForAncestors(s, row, nanos);
+  countInTotals(s, row, nanos);
   for (const budget of jobBudgets(s, row)) budget.reserved += nanos;
 }
 
@@ -87,7 +93,7 @@ export function reservedInQueues(s: State, isWanted?: (queue: string) => boolean
 /** Counts all reservations again after a split, which removes jobs and changes what budgets cover. */
 export function recountReservations(s: State): void {
   for (const budget of budgetTable.rows(s)) budget.reserved = 0;
-  for (const total of [...descendantReservationTable.rows(s)]) total.remove();
+  for (const total of [...reservedTotalTable.rows(s)]) total.remove();
   for (const reservation of [...reservationTable.rows(s)]) {
     const row = liveJobRow(s, reservation.seq);
     if (row === -1) reservation.remove();
@@ -104,7 +110,7 @@ export function checkReservations(s: State): void {
 
 /** A limit that a reservation has to fit. Amounts are in billionths of a dollar. */
 export interface SpendingLimit {
-  kind: "daily" | "per_job";
+  kind: "daily" | "share" | "per_job";
   /** It is undefined for an agent's `max_cost_usd`. */
   budget?: BudgetRow;
   /** The sequence number of the ancestor whose total cost the limit is on, if it is not on the job's own. */
@@ -115,14 +121,31 @@ export interface SpendingLimit {
   onExceed: number;
 }
 
+/**
+ * Returns a budget's daily limit. Of a budget that all namespaces share, one namespace can reserve at most half of what
+ * is left, so that it cannot block the others. It can also reserve at most a quarter of the limit, so that trying
+ * amounts does not reveal their spending while less than half of the limit is used.
+ */
+function dailyLimits(s: State, row: number, budget: BudgetRow): SpendingLimit[] {
+  const { dailyLimit: max, reserved, onExceed } = budget;
+  const spent = spentOnDay(budget, s.logTimeMs);
+  const daily: SpendingLimit = { kind: "daily", budget, max, spent, reserved, onExceed };
+  if (!isShared(budget)) return [daily];
+  // The namespace's total can include reservations that a tag's budget does not cover.
+  const own = Math.min(reserved, reservedTotal(s, numericKey(0, s.queueOfJob(row).namespace)));
+  return [daily, { ...daily, kind: "share", max: max / 4, spent: Math.max(0, spent - max / 2) / 2, reserved: own }];
+}
+
+function isShared(budget: BudgetRow): boolean {
+  const { scope, namespace } = budgetKey(budget);
+  return namespace === "" && scope !== "queue";
+}
+
 /** Returns the limits that can stop a job, starting with those that reject. */
 export function spendingLimits(s: State, row: number): SpendingLimit[] {
-  const limits = jobBudgets(s, row).map((budget): SpendingLimit => {
-    const { dailyLimit, reserved, onExceed } = budget;
-    return { kind: "daily", budget, max: dailyLimit, spent: spentOnDay(budget, s.logTimeMs), reserved, onExceed };
-  });
+  const limits = jobBudgets(s, row).flatMap((budget) => dailyLimits(s, row, budget));
   for (const one of [row, ...ancestorsOf(s, row)]) {
-    const ofDescendants = descendantReservationTable.find(s, noNamespace, numericKey(s.jobs.seq(one)))?.nanos ?? 0;
+    const ofDescendants = reservedTotal(s, numericKey(s.jobs.seq(one)));
     const limit = {
       kind: "per_job",
       ancestor: one === row ? undefined : s.jobs.seq(one),
@@ -145,6 +168,9 @@ export function limitKey({ kind, budget, ancestor = 0 }: SpendingLimit): string 
 /** Names a limit in a message. It gives no amounts, because a server-wide budget includes what other tenants spend. */
 export function describeLimit({ kind, budget, ancestor }: SpendingLimit): string {
   if (budget === undefined) return `${ancestor ? "an ancestor's" : "the job's"} max_cost_usd`;
+  // The budget and its share have the same name, which would otherwise reveal whether an amount fits the remainder.
+  if (kind !== "per_job" && isShared(budget))
+    return `the namespace's share of the server's daily budget for ${describeTarget(budgetKey(budget))}`;
   const name = `${kind === "daily" ? "daily" : "per-job"} budget for ${describeTarget(budgetKey(budget))}`;
   return `${ancestor ? "an ancestor's" : "the"} ${name}`;
 }

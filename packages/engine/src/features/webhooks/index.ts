@@ -40,10 +40,11 @@ import { type FinishedState, jobStateNames } from "../../core/tables/job-table.j
 import {
   canAccessOwner,
   isOther,
+  namesOtherNamespace,
   noQueueOf,
   ownerName,
-  ownerNumber,
   ownNameFor,
+  requestedOwner,
   type Tenant,
   tenantName,
 } from "../../core/tenant.js";
@@ -228,7 +229,8 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   if (id !== "" && isRefusal(named) && (isOther(caller) || findAnywhere(s, webhookTable, id) !== undefined))
     return named;
   const known = isRefusal(named) ? undefined : named;
-  const owner = known?.namespace ?? ownerNumber(s.tenant);
+  const owner = webhookOwner(s, given, known);
+  if (isRefusal(owner)) return owner;
   const old = known?.load();
   const events = [...new Set(given.events.map((type) => lowerAscii(trimAscii(type))))].filter((type) => type !== "");
   const queues = given.queues.map((queue) => fullQueueName(s, s.tenant.namespace, queue));
@@ -255,6 +257,21 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   sharedSettingChanged(s, owner);
   refreshSubscriptions(s);
   return { status: "ok", id: webhook.key };
+}
+
+/** Returns whose events a webhook receives, or an error if the request expects events that it would not get. */
+function webhookOwner({ tenant }: State, given: SetWebhookRequest, known: WebhookRow | undefined): number | Refusal {
+  const requested = requestedOwner(tenant, given.allNamespaces);
+  if (isRefusal(requested)) return requested;
+  const owner = known?.namespace ?? requested;
+  if (given.allNamespaces && owner !== wholeServer) {
+    const message = `The webhook "${given.id}" belongs to one namespace, and an update cannot change that. Create a new webhook for all namespaces.`;
+    return refuse("INVALID_VALUE", message, { field: "all_namespaces" });
+  }
+  const foreign = given.queues.find((queue) => namesOtherNamespace(tenant, queue));
+  if (owner !== 0 || foreign === undefined) return owner;
+  const message = `The queue "${foreign}" is in another namespace than the webhook. Create a webhook in that namespace, or one with "all_namespaces".`;
+  return refuse("INVALID_VALUE", message, { field: "queues" });
 }
 
 /** A copy has its own deliveries, counters and last error. */

@@ -78,7 +78,9 @@ export function refreshSubscriptions(s: State): void {
     if (!webhook.enabled || config.events.length === 0) continue;
     const types = new Set(config.events);
     const queues = new Set(config.queues);
-    const isOwn = queuesOf(ownerName(s, webhook.namespace));
+    const isOwnQueue = queuesOf(ownerName(s, webhook.namespace));
+    // Events without a queue belong to `default`, as they do in event streams.
+    const isOwn = (queue: string) => isOwnQueue?.(queue) !== false || (queue === "" && webhook.namespace === 0);
     all.push({
       serial: webhook.serial,
       pendingMax: Math.min(
@@ -86,7 +88,7 @@ export function refreshSubscriptions(s: State): void {
         Math.floor(webhookPendingOfNamespaceMax / webhookTable.share(s, webhook.namespace).own),
       ),
       matches: (type, queue) =>
-        (types.has("*") || types.has(type)) && (queues.size === 0 || queues.has(queue)) && isOwn?.(queue) !== false,
+        (types.has("*") || types.has(type)) && (queues.size === 0 || queues.has(queue)) && isOwn(queue),
     });
   }
   events.listener = events.details = undefined;
