@@ -71,14 +71,14 @@ it("a budget of the whole server is for admins, who change the one that they hav
   expect(await offered(theirs, "tag team:a")).toBe(2);
 
   const budgets = async () => (await server.rest.get("budgets", { "x-api-key": admin })).json;
-  await choose(page, "tag team:a", "Edit");
+  await choose(page, "tag team:a (whole server)", "Edit");
   await page.getByLabel("Daily limit in USD").fill("3");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  expect(await budgets()).toMatchObject([{ daily_usd: 1 }, { daily_usd: 3, namespace: "default" }]);
-  await choose(page, "tag team:a", "Delete");
+  expect(await budgets()).toMatchObject([{ daily_usd: 3 }, { daily_usd: 2, namespace: "default" }]);
+  await choose(page, "tag team:a (whole server)", "Delete");
   await confirm(page);
-  expect(await budgets()).toMatchObject([{ daily_usd: 1 }]);
+  expect(await budgets()).toMatchObject([{ daily_usd: 2 }]);
 });
 
 it("an operator is offered no role of another namespace, no grant beyond its own, and no other namespace", async () => {
