@@ -69,6 +69,7 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
   await send(`schedule-sets/${name}`, { schedules: [{ ...schedule, name: `${name}.declared` }] }, "PUT");
   await send("budgets", { scope: "queue", target: name, daily_usd: 100 });
   await send("budgets", { scope: "tag", target: `text:${text}`, daily_usd: 100 });
+  await send("webhooks/callback-secret/set", { secret: text });
   const bulk = { action: "requeue", job_ids: known.jobIds.slice(2), note: text, spread_ms: 3_600_000 };
   await send("auth/keys", { name, role: "worker", queue_scope: name });
   const keys: { name: string; key_hash: string }[] = (await rest.get("auth/keys")).json;
@@ -115,6 +116,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
     "DeleteLimitRequest.name": `${name}.unused`,
     "GetNamespaceRateLimitRequest.name": "acme",
     "HeartbeatRequest.jobs": { [id]: { progress_json: "{}" } },
+    "SetCallbackSecretRequest.secret": name,
     "SetWebhookRequest.enabled": false,
     "StepUpdate.steps": [{ name: "added", run: {} }],
   };

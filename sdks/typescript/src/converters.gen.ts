@@ -1171,6 +1171,7 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     scheduleId: "",
     scheduleSlotMs: 0n,
     importedHold: "",
+    importedLineage: convert.noBytes,
     validateOnly: false,
     checkpointJson: "",
     parentId: "",

@@ -274,6 +274,7 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);
+  if (added.status === "pending" || added.status === "scheduled") state.jobs.get(added.jobId)!.lineage = job.lineage;
   const rejection = job.holds.find(({ kind }) => kind === "rejected");
   if (rejection) hold(state, state.jobs.get(added.jobId)!, rejection);
   return { kind: "enqueued", jobId: added.jobId, status: rejection ? "held" : added.status, logIndex: state.index };

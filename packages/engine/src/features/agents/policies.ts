@@ -14,7 +14,15 @@ import { type AnyRow, defineTable, type RowIn } from "../../core/table.js";
 import { encode } from "../../core/tables/bytes.js";
 import { wholeServer } from "../../core/tables/entities.js";
 import { readTags } from "../../core/tags.js";
-import { ownerName, ownerNumber, serverTenant, type Tenant, tenantName, writtenNameFor } from "../../core/tenant.js";
+import {
+  namesOtherNamespace,
+  ownerName,
+  requestedOwner,
+  serverTenant,
+  type Tenant,
+  tenantName,
+  writtenNameFor,
+} from "../../core/tenant.js";
 import { sharedSettingChanged, sharedSettingsRefusal } from "../shards/index.js";
 import { PolicyIndex } from "./policy-index.js";
 
@@ -36,7 +44,9 @@ const indexes = perEntry(() => new Map<number, PolicyIndex>());
 
 export function addPolicy(s: State, request: SetApprovalPolicyRequest) {
   if (request.name === "") return refuse("INVALID_POLICY", "name is required", { field: "name" });
-  const owner = ownerNumber(s.tenant);
+  // Clients of Corvo 0.3 reach another namespace through the queue's full name.
+  const owner = requestedOwner(s.tenant, request.allNamespaces || namesOtherNamespace(s.tenant, request.queue));
+  if (typeof owner !== "number") return owner;
   const { own, ofOthers } = policyTable.share(s, owner);
   const value = encode(SetApprovalPolicyRequestSchema, request);
   const refusal =
