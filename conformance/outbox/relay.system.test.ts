@@ -16,6 +16,9 @@ const hourMs = 3_600_000;
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 const jobs = (queue: string, count: number) => numbers(count).map((payload) => ({ queue, payload }));
 const payloads = (queue: string) => takePayloads(server.rest, queue);
+/** Returns the payloads of the rows that are still in the table. */
+const left = async (db: Database) =>
+  (await db.query("SELECT job FROM corvo_outbox ORDER BY id")).map(({ job }) => JSON.parse(String(job)).payload);
 const corvo = async (...argv: string[]) => {
   const outcome = await runCli(argv, { env: { CORVO_SERVER: server.url }, nowMs: Date.now });
   expect(outcome.code, outcome.err).toBe(0);
@@ -166,6 +169,38 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     expect(await relay.stop()).toMatchObject({ code: 0, out: "Rows sent: 1198. Rows marked with an error: 0.\n" });
   });
 
+  test("a full group blocks only its own rows, and the rows that follow them in a sequence", async () => {
+    const db = await open();
+    const queue = `${kind}.groups`;
+    const sequence = { key: "order" };
+    await corvo("group-depth", queue, "1");
+    const flows = [{ group: "big" }, { group: "big", sequence }, { group: "small" }, { sequence }, undefined];
+    await db.insert(...flows.map((flow, payload) => ({ queue, payload, flow })));
+    const { code, err } = await relayOnce(db, server);
+    expect([code, await left(db), await db.errors()]).toEqual([7, [1, 3], [null, null]]);
+    expect(err).toContain(`Group "big" of queue "${queue}" cannot accept jobs now`);
+  });
+
+  test.each([
+    ["limit", { limits: [{ name: "missing" }] }],
+    ["size", { group: "x".repeat(16 * 1024 * 1024) }],
+  ])("a row with a bad %s blocks only its sequence, also after a restart, until it is repaired", async (name, bad) => {
+    const db = await open();
+    const queue = `${kind}.${name}`;
+    const job = (payload: number, key: string, more = {}) => ({ queue, payload, flow: { sequence: { key }, ...more } });
+    await db.insert(job(0, "a", bad), job(1, "a"), { ...job(2, "a"), queue: `${queue}.other` }, job(3, "b"));
+    await relayOnce(db, server);
+    expect(await left(db)).toEqual([0, 1]);
+    const relay = startRelay(db);
+    await expect.poll(relay.log).toContain(`Sequence "a" of queue "${queue}" waits until you repair or delete row 1`);
+    await db.insert(job(4, "a"), job(5, "b"));
+    await expect.poll(db.errors).toEqual([expect.any(String), null, null]);
+    await db.query("UPDATE corvo_outbox SET error = NULL, job = $1 WHERE id = 1", JSON.stringify(job(0, "a")));
+    await expect.poll(db.errors).toEqual([]);
+    const { jobs } = await server.rpc.worker.fetchBatch({ queues: [queue], workerId: "test", count: 9 });
+    expect(jobs.map(({ payloadJson }) => payloadJson)).toEqual(["3", "0"]);
+  });
+
   test("a row that is sent again three hours later adds no second job", async () => {
     const db = await open();
     const queue = `${kind}.again`;
@@ -252,6 +287,25 @@ test("a row with a lower ID that commits later is sent, also after PostgreSQL ha
   await slow.query("COMMIT");
   await expect.poll(db.errors).toEqual([]);
   expect(await payloads("late")).toEqual(["fast", "slow"]);
+});
+
+test("a row does not overtake a row of its sequence that another relay has locked", async () => {
+  const db = await createOutbox("postgres", postgresUrl);
+  await db.insert(
+    ...["a", "a", "b"].map((key, payload) => ({ queue: "locked", payload, flow: { sequence: { key } } })),
+  );
+  const other = await connectPostgres(postgresUrl);
+  await other.query("BEGIN; SELECT 1 FROM corvo_outbox WHERE id = 1 FOR UPDATE");
+  await relayOnce(db, server);
+  expect(await left(db)).toEqual([0, 1]);
+});
+
+test("a quota that concerns one job blocks only that row", async () => {
+  const db = await createOutbox("sqlite", "");
+  await db.insert({ queue: "quota", payload: "dependent" }, { queue: "quota", payload: "plain" });
+  const text = JSON.stringify({ error: "Too many.", reason: "QUOTA_EXCEEDED", field: "jobs[0].depends_on" });
+  await relayOnce(db, await proxy((body, forward) => (body.includes("dependent") ? { status: 429, text } : forward())));
+  expect([await left(db), await db.errors()]).toEqual([["dependent"], [null]]);
 });
 
 test("a relay stops while PostgreSQL does not respond", async () => {

@@ -6,7 +6,7 @@ import type { Session } from "../core/session.js";
 import { PostgresTable } from "../outbox/postgres.js";
 import { databaseFailure, type KeyField, Relay } from "../outbox/relay.js";
 import { SqliteTable } from "../outbox/sqlite.js";
-import { type OutboxTable, schemas } from "../outbox/table.js";
+import { type OutboxTable, readStatus, schemas } from "../outbox/table.js";
 import { printTable } from "../output/table.js";
 import { age } from "../text/format.js";
 
@@ -55,8 +55,8 @@ const relay: CommandSpec = {
   ],
   notes: [
     urlNote,
-    "The relay runs until it gets SIGTERM or Ctrl-C, and retries while Corvo or the database is down. If Corvo rejects a row permanently, the relay stores the error in that row and continues with the others. You can run several relays on the same table for redundancy.",
-    "With --once, the exit code is 7 if Corvo rejected a row, or if a row's queue cannot accept jobs at the moment.",
+    "The relay runs until it gets SIGTERM or Ctrl-C, and retries while Corvo or the database is down. If Corvo rejects a row permanently, the relay stores the error in that row and continues with the others, except for the later rows of the same sequence. You can run several relays on the same table for redundancy.",
+    "With --once, the exit code is 7 if Corvo rejected a row, or if a row has to wait, for example because its queue or group is full.",
   ],
   async run(session, [url], flags) {
     const window = flagValue(flags, "dedupeWindow") ?? "24h";
@@ -74,7 +74,7 @@ const relay: CommandSpec = {
       if (!session.object(relay.counts)) session.success(`Rows sent: ${sent}. Rows marked with an error: ${failed}.`);
       if (!once) return exitCodes.ok;
       if (signal.aborted) return exitCodes.interrupted;
-      return failed + relay.blockedQueues.size > 0 ? exitCodes.partly : exitCodes.ok;
+      return failed > 0 || relay.hasSkippedRows ? exitCodes.partly : exitCodes.ok;
     });
   },
 };
@@ -91,7 +91,7 @@ const status: CommandSpec = {
   ],
   notes: [urlNote, "At most 100 failed rows are listed. To retry a row, set its error column to NULL."],
   async run(session, [url]) {
-    const found = await withTable(session, { url }, (table) => table.status());
+    const found = await withTable(session, { url }, readStatus);
     const [oldest, nowMs] = [found.oldest_created_at, session.io.nowMs()];
     const oldestAgeSeconds = oldest === null ? 0 : Math.max(0, Math.floor((nowMs - Date.parse(oldest)) / 1000));
     if (session.object({ ...found, oldest_age_seconds: oldestAgeSeconds })) return;

@@ -2,7 +2,7 @@
 
 import type { Client } from "pg";
 import type { Loaders } from "../core/io.js";
-import { type Changes, type IdRange, type OutboxTable, type Row, readStatus, statements } from "./table.js";
+import { type Changes, type IdRange, type OutboxTable, type Row, statements } from "./table.js";
 
 /**
  * The isolation level is named because a stricter default would make relays fail on each other's deletions. The time
@@ -45,8 +45,8 @@ export class PostgresTable implements OutboxTable {
     }
   }
 
-  status() {
-    return readStatus((sql) => this.query(sql));
+  read(sql: string) {
+    return this.query(sql);
   }
 
   async close(): Promise<void> {

@@ -6,18 +6,19 @@
 // again, and Corvo recognizes them by their keys.
 //
 // Corvo rejects a whole list if one of its jobs is bad. The following rounds are then smaller, until that job comes
-// first. If its error is permanent, its row is marked. If its queue cannot take jobs at the moment, the relay skips the
-// rows of that queue and tries them again a little later.
+// first. If its error is permanent, its row is marked. Otherwise the error's field says whether it concerns the job's
+// queue, its group or only the job. The relay skips the rows in that scope, and tries them again a little later.
 
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
 import { RawJson } from "../text/json.js";
+import { SequenceOrder } from "./sequence-order.js";
 import { type Changes, type OutboxTable, type Row, rowBytesMax } from "./table.js";
 
 const roundRowsMax = 500;
 const pollIntervalMs = 100;
-const blockedQueueWaitMs = 1000;
+const skippedRowsWaitMs = 1000;
 const retryWaitMsMax = 5000;
 
 /** The field of a job that gets the row's key. Corvo remembers the first for 24 hours, and the second for one hour. */
@@ -31,10 +32,16 @@ export interface RelayOptions {
   signal: AbortSignal;
 }
 
+/** What has to wait after a temporary error. */
+type Scope = "queue" | "group" | "row";
+
 /** A row that is ready to be sent. */
 interface Job {
   row: Row;
-  queue: string;
+  /** The names of the job's scopes, as the log shows them. */
+  scopes: Record<Scope, string>;
+  /** The name of the job's sequence, or an empty string. */
+  sequence: string;
   json: string;
   /** The optional server features that the job needs. */
   features: string[];
@@ -44,18 +51,19 @@ interface Job {
 interface Rejection {
   /** The position of the job that caused the rejection, if the response says which. */
   index: number | undefined;
-  /** True if the job's queue may accept it later. */
-  temporary: boolean;
+  /** It is undefined if the error is permanent. */
+  scope: Scope | undefined;
   error: string;
 }
 
 export class Relay {
   /** The numbers of rows that were sent and that were marked since the start. */
   readonly counts = { sent: 0, failed: 0 };
-  /** The queues whose rows are skipped until the next retry. */
-  blockedQueues = new Set<string>();
-  /** The queues that were blocked before the last retry. The log has already named them. */
-  private reportedQueues = new Set<string>();
+  /** The scopes whose rows are skipped until the next retry. */
+  private blocked = new Set<string>();
+  /** The scopes that were blocked before the last retry. The log has already named them. */
+  private reported = new Set<string>();
+  private readonly order: SequenceOrder;
   /** The highest ID that was skipped. Until the retry, passes start behind it, so a backlog is not read ten times a second. */
   private lastSkippedId: bigint | undefined;
   private limit = roundRowsMax;
@@ -64,7 +72,13 @@ export class Relay {
     private readonly session: Session,
     private readonly table: OutboxTable,
     private readonly options: RelayOptions,
-  ) {}
+  ) {
+    this.order = new SequenceOrder(table, sequenceOfJson);
+  }
+
+  get hasSkippedRows(): boolean {
+    return this.lastSkippedId !== undefined || this.blocked.size > 0;
+  }
 
   async run(): Promise<void> {
     const { io } = this.session;
@@ -73,13 +87,13 @@ export class Relay {
     while (!signal.aborted) {
       const [startedMs, sentBefore] = [performance.now(), this.counts.sent];
       if (retryAtMs !== undefined && startedMs >= retryAtMs) {
-        [this.reportedQueues, this.blockedQueues] = [this.blockedQueues, new Set()];
+        [this.reported, this.blocked] = [this.blocked, new Set()];
         [this.lastSkippedId, retryAtMs] = [undefined, undefined];
       }
       await this.pass();
       if (once) return;
-      if (this.blockedQueues.size > 0) retryAtMs ??= performance.now() + blockedQueueWaitMs;
-      else this.reportedQueues.clear();
+      if (this.hasSkippedRows) retryAtMs ??= performance.now() + skippedRowsWaitMs;
+      else this.reported.clear();
       if (this.counts.sent - sentBefore < roundRowsMax) await io.sleep(pollIntervalMs, signal);
     }
   }
@@ -87,6 +101,7 @@ export class Relay {
   private async pass(): Promise<void> {
     const range = await this.retrying(() => this.table.waitingIds());
     if (range === undefined) return;
+    this.order.startPass();
     let first: bigint | undefined = this.lastSkippedId === undefined ? range.first : this.lastSkippedId + 1n;
     while (first !== undefined && first <= range.last) {
       const from: bigint = first;
@@ -100,7 +115,7 @@ export class Relay {
     let next = first;
     await this.table.round({ first, last }, this.limit, async (rows) => {
       if (rows.length === 0) next = last + 1n;
-      else if (await this.send(rows, changes)) next = rows[rows.length - 1].id + 1n;
+      else if (await this.send(first, rows, changes)) next = rows[rows.length - 1].id + 1n;
       return changes;
     });
     this.counts.sent += changes.sent.length;
@@ -111,19 +126,19 @@ export class Relay {
   }
 
   /** Sends rows, and records their outcomes in `changes`. Returns false if some of them need another round. */
-  private async send(rows: Row[], changes: Changes): Promise<boolean> {
-    const jobs: Job[] = [];
-    let lastSkippedId = this.lastSkippedId;
+  private async send(first: bigint, rows: Row[], changes: Changes): Promise<boolean> {
+    const valid: Job[] = [];
     for (const row of rows) {
       const job = jobOf(row, this.options.keyField);
       if (typeof job === "string") changes.failed.push({ row, error: printable(job) });
-      else if (this.blockedQueues.has(job.queue)) lastSkippedId = row.id;
-      else jobs.push(job);
+      else valid.push(job);
     }
+    const jobs = await this.sendable(first, valid);
     const rejection = jobs.length > 0 ? await this.enqueue(jobs) : undefined;
     if (rejection === undefined) {
       changes.sent = jobs.map(({ row }) => row);
-      this.lastSkippedId = lastSkippedId;
+      const sent = new Set(jobs);
+      this.lastSkippedId = valid.findLast((job) => !sent.has(job))?.row.id ?? this.lastSkippedId;
       this.limit = Math.min(2 * this.limit, roundRowsMax);
       return true;
     }
@@ -131,14 +146,32 @@ export class Relay {
     const index = jobs.length === 1 ? 0 : rejection.index;
     this.limit = index ? rows.indexOf(jobs[index].row) : Math.ceil(rows.length / 2);
     if (index !== 0) return false;
-    const [{ row, queue }] = jobs;
-    if (!rejection.temporary) changes.failed.push({ row, error: printable(rejection.error) });
-    else {
-      this.blockedQueues.add(queue);
-      if (!this.reportedQueues.has(queue))
-        this.log(`Queue "${queue}" cannot accept jobs now, so its rows will be retried: ${rejection.error}`);
-    }
+    const [{ row, scopes }] = jobs;
+    const { scope, error } = rejection;
+    if (scope === undefined) changes.failed.push({ row, error: printable(error) });
+    else if (scope === "row") this.block(scopes.row, `will be retried: ${error}`);
+    else this.block(scopes[scope], `cannot accept jobs now, so its rows will be retried: ${error}`);
     return false;
+  }
+
+  /** Leaves out the jobs that are in a blocked scope, or that would overtake a row of their sequence. */
+  private async sendable(first: bigint, all: Job[]): Promise<Job[]> {
+    const jobs = all.filter(({ scopes }) => !Object.values(scopes).some((scope) => this.blocked.has(scope)));
+    if (jobs.every(({ sequence }) => sequence === "")) return jobs;
+    await this.order.startRound(
+      first,
+      jobs.map(({ row }) => row.id),
+    );
+    return jobs.filter(({ row, sequence }) => {
+      const ahead = this.order.rowAhead(row.id, sequence);
+      if (ahead?.error) this.block(sequence, `waits until you repair or delete row ${ahead.id}: ${ahead.error}`);
+      return ahead === undefined;
+    });
+  }
+
+  private block(scope: string, why: string): void {
+    if (!this.blocked.has(scope) && !this.reported.has(scope)) this.log(`${scope} ${why}`);
+    this.blocked.add(scope);
   }
 
   /** Enqueues all jobs or none. Throws if that fails for a reason that has nothing to do with the jobs. */
@@ -205,15 +238,45 @@ function jobOf(row: Row, keyField: KeyField): Job | string {
   }
   if (typeof job !== "object" || job === null || Array.isArray(job))
     return "INVALID_JSON: the job must be a JSON object";
-  // Like the server, this ignores case and underscores in the names of fields.
-  const fold = (name: string): string => name.replaceAll("_", "").toLowerCase();
-  const fields = new Map(Object.entries(job).map(([name, value]) => [fold(name), value]));
-  const queue = fields.get("queue");
+  const queue = fieldOf(job, "queue");
   if (typeof queue !== "string") return "REQUIRED: the job must have the field queue, a string";
-  const ready = { row, queue, features: featuresOfJob(job) };
-  if (fields.get(fold("idempotency_key")) || fields.get(fold(keyField))) return { ...ready, json: row.job };
+  const scopes = {
+    queue: `Queue ${quoted(queue)}`,
+    group: `Group ${quoted(fieldOf(job, "flow", "group"))} of queue ${quoted(queue)}`,
+    row: `Row ${row.id}`,
+  };
+  const ready = { row, scopes, sequence: sequenceOf(job), features: featuresOfJob(job) };
+  if (fieldOf(job, "idempotency_key") || fieldOf(job, keyField)) return { ...ready, json: row.job };
   if (!row.key) return "REQUIRED: the column key is empty";
   return { ...ready, json: `${row.job.trimEnd().slice(0, -1)},"${keyField}":${JSON.stringify(row.key)}}` };
+}
+
+/** Returns a nested field. Like the server, it ignores case and underscores in the names of fields. */
+function fieldOf(job: unknown, ...path: string[]): unknown {
+  const fold = (name: string): string => name.replaceAll("_", "").toLowerCase();
+  let value = job;
+  for (const name of path) {
+    if (typeof value !== "object" || value === null) return undefined;
+    value = Object.entries(value).findLast(([key]) => fold(key) === fold(name))?.[1];
+  }
+  return value;
+}
+
+/** Quotes a name. Corvo rejects a number as a name, but the repaired row will have the same number as a string. */
+const quoted = (name: unknown): string =>
+  JSON.stringify(typeof name === "string" || typeof name === "number" ? String(name) : "");
+
+function sequenceOf(job: unknown): string {
+  const key = quoted(fieldOf(job, "flow", "sequence", "key"));
+  return key === '""' ? "" : `Sequence ${key} of queue ${quoted(fieldOf(job, "queue"))}`;
+}
+
+function sequenceOfJson(json: string): string {
+  try {
+    return sequenceOf(JSON.parse(json));
+  } catch {
+    return "";
+  }
 }
 
 /** Returns undefined for errors that any list would get, such as overload, a wrong API key or an unknown namespace. */
@@ -225,7 +288,8 @@ function rejectionOf({ status, reason, field, message }: ServerError): Rejection
   const aboutJob = place !== null && [400, 403, 404, 409].includes(status);
   if (!temporary && !aboutBody && !aboutJob) return undefined;
   const error = `${reason || "TOO_LARGE"}: ${message.replaceAll(/^job 0: |jobs\[0\](\.|: )/g, "")}`;
-  return { index: place ? Number(place[1]) : undefined, temporary, error };
+  const scope = place?.[2] === "queue" ? "queue" : place?.[2] === "flow.group" ? "group" : "row";
+  return { index: place ? Number(place[1]) : undefined, scope: temporary ? scope : undefined, error };
 }
 
 function jobIdsIn(response: string): number {

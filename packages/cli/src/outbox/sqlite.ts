@@ -2,7 +2,7 @@
 // calls Corvo. Two relays may therefore send the same row, and its key makes that harmless.
 
 import type { Database } from "better-sqlite3";
-import { type Changes, type IdRange, type OutboxTable, type Row, readStatus, statements } from "./table.js";
+import { type Changes, type IdRange, type OutboxTable, type Row, statements } from "./table.js";
 
 export class SqliteTable implements OutboxTable {
   constructor(private readonly db: Database) {
@@ -29,8 +29,8 @@ export class SqliteTable implements OutboxTable {
     }).immediate();
   }
 
-  status() {
-    return readStatus(async (sql) => this.db.prepare<[], Record<string, unknown>>(sql).all());
+  async read(sql: string) {
+    return this.db.prepare<[], Record<string, unknown>>(sql).all();
   }
 
   async close(): Promise<void> {

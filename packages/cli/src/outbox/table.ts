@@ -20,7 +20,7 @@ export const schemas = {
 };
 
 /** The rows of one round have at most this many bytes, unless the first row alone is larger. */
-const roundBytesMax = 4 * 1024 * 1024;
+export const roundBytesMax = 4 * 1024 * 1024;
 
 /** A larger row does not fit into a request, so it is not even read. */
 export const rowBytesMax = 15 * 1024 * 1024;
@@ -30,6 +30,14 @@ export interface Row {
   key: string;
   /** The job as JSON, or null if the text is longer than `rowBytesMax`. */
   job: string | null;
+}
+
+/** Any row of the table, without its job. */
+export interface RowSummary {
+  id: bigint;
+  key: string;
+  bytes: number;
+  error: string | null;
 }
 
 /** A range of IDs that includes both ends. */
@@ -58,7 +66,8 @@ export interface OutboxTable {
   waitingIds(): Promise<IdRange | undefined>;
   /** Passes the first rows of a range to `send`, and applies its changes. Changes nothing if `send` throws. */
   round(range: IdRange, limit: number, send: (rows: Row[]) => Promise<Changes>): Promise<void>;
-  status(): Promise<TableStatus>;
+  /** Runs a query without parameters. It takes no locks, and `send` may call it. */
+  read(sql: string): Promise<Record<string, unknown>[]>;
   close(): Promise<void>;
 }
 
@@ -80,15 +89,29 @@ export const statements = {
   failedRows: "SELECT id, key, created_at, error FROM corvo_outbox WHERE error IS NOT NULL ORDER BY id LIMIT 100",
 };
 
-/** Reads the status with a function that runs a query. The drivers return different types for numbers and times. */
-export async function readStatus(query: (sql: string) => Promise<Record<string, unknown>[]>): Promise<TableStatus> {
+/** Lists the rows of a range in order, including those that have an error or that another relay has locked. */
+export async function listRows(table: OutboxTable, { first, last }: IdRange): Promise<RowSummary[]> {
+  const rows = await table.read(`SELECT id, CAST(key AS text) AS key, octet_length(job) AS bytes, error
+                                 FROM corvo_outbox WHERE id BETWEEN ${first} AND ${last} ORDER BY id`);
+  return rows.map((row) => ({ ...row, id: BigInt(row.id as string), bytes: Number(row.bytes) }) as RowSummary);
+}
+
+/** Returns the jobs of the rows that still exist, by ID. A job may be too large to send, but must fit into memory. */
+export async function readJobs(table: OutboxTable, ids: bigint[]): Promise<Map<bigint, string>> {
+  const rows = await table.read(`SELECT id, CAST(job AS text) AS job FROM corvo_outbox
+                                 WHERE id IN (${ids}) AND octet_length(job) <= ${8 * rowBytesMax}`);
+  return new Map(rows.map(({ id, job }) => [BigInt(id as string), job as string]));
+}
+
+/** Reads the status. The drivers return different types for numbers and times. */
+export async function readStatus(table: OutboxTable): Promise<TableStatus> {
   const time = (value: unknown): string => (value instanceof Date ? value.toISOString() : String(value));
-  const [{ waiting, failed, oldest }] = await query(statements.counts);
+  const [{ waiting, failed, oldest }] = await table.read(statements.counts);
   return {
     waiting: Number(waiting),
     oldest_created_at: oldest === null ? null : time(oldest),
     failed: Number(failed),
-    failed_rows: (await query(statements.failedRows)).map((row) => ({
+    failed_rows: (await table.read(statements.failedRows)).map((row) => ({
       id: String(row.id),
       key: String(row.key),
       created_at: time(row.created_at),
