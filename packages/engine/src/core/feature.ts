@@ -53,9 +53,17 @@ export function defineFeature<F extends Feature>(feature: F): F {
   return feature;
 }
 
-/** Returns one of the 20 bits that each job has. Snapshots store them, so choose an unused number and never change it. */
+/** A job's flags and its parking counters are each one 32-bit integer, whose sign is not used. */
+const bitsMax = 31;
+
+/** Returns the value of a bit, or 0 if it does not fit. A plain shift would wrap around to another feature's bit. */
+function bitValue(bit: number): number {
+  return bit >= 0 && bit < bitsMax ? 1 << bit : 0;
+}
+
+/** Returns one of the 31 bits that each job has. Snapshots store them, so choose an unused number and never change it. */
 export function jobFlag(bit: number): number {
-  return 1 << bit;
+  return bitValue(bit);
 }
 
 /** Counts how often one feature has parked a job, so that several features can park the same job. */
@@ -64,9 +72,9 @@ export interface ParkingCounter {
   readonly mask: number;
 }
 
-/** Reserves some of the 16 bits that each job has for parking. Snapshots store them, so never change the numbers. */
+/** Reserves some of the 31 bits that each job has for parking. Snapshots store them, so never change the numbers. */
 export function parkingCounter(firstBit: number, bits: number): ParkingCounter {
-  return { firstBit, mask: ((1 << bits) - 1) << firstBit };
+  return { firstBit, mask: bitValue(firstBit + bits - 1) && (2 ** bits - 1) << firstBit };
 }
 
 export interface CommandHandler {
@@ -215,13 +223,13 @@ export class Registry {
       for (const field of feature.jobOptions ?? []) this.featuresByOption[field.number] |= 1 << position;
       let flags = 0;
       for (const flag of feature.jobFlags ?? []) {
-        ensure(flag > 0 && flag < 1 << 20, "a job has room for only 20 flags");
+        ensure(flag > 0 && flag === bitValue(Math.log2(flag)), `a job flag must be one of ${bitsMax} bits`);
         claim(`job flag ${Math.log2(flag)}`);
         flags |= flag;
       }
       for (const counter of feature.parkingCounters ?? []) {
-        ensure(counter.mask > 0 && counter.mask < 1 << 16, "a job has room for only 16 parking bits");
-        for (let bit = 0; bit < 16; bit++) if (counter.mask & (1 << bit)) claim(`parking bit ${bit}`);
+        ensure(counter.mask > 0, `a job has room for only ${bitsMax} parking bits`);
+        for (let bit = 0; bit < bitsMax; bit++) if (counter.mask & (1 << bit)) claim(`parking bit ${bit}`);
         this.parkingCounters.push(counter);
       }
       for (const rules of feature.holds ?? []) {

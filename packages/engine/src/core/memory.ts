@@ -10,7 +10,7 @@ import { replaceField } from "./tables/bytes.js";
 import { keepsPayloadInline, referencesOfTexts, releaseUnused, resemblesReference, storeValue } from "./values.js";
 
 /** The memory of a job's row, including its entries in indexes and timers. */
-const rowBytes = 160;
+const rowBytes = 168;
 
 /** Returns the memory that an unfinished job takes. */
 export function bytesOfJob({ arena, jobs }: State, row: number): number {

@@ -34,7 +34,7 @@ export const jobStateNames = [
 ] as const;
 
 /** The size of a row. The enums below give the positions of its doubles, integers and bytes. */
-const strideBytes = 120;
+const strideBytes = 128;
 const doubles = strideBytes / 8;
 const integers = strideBytes / 4;
 
@@ -46,6 +46,7 @@ enum F {
   expireMs = 4,
   startedMs = 5,
   failedMs = 6,
+  batch = 15,
 }
 enum I {
   next = 14,
@@ -61,18 +62,13 @@ enum I {
   request = 24,
   document = 25,
   epoch = 26,
-  /** The flags are the upper 20 bits. Below them are the byte `B.priority` and four bits for the state. */
   flags = 27,
+  waits = 28,
 }
+/** The bytes 118 and 119 are unused. */
 enum B {
-  priority = 108,
-  state = 109,
-}
-/** The integers that follow the bytes. */
-enum I2 {
-  batch = 28,
-  /** `waits` is the lower 16 bits. The upper 16 bits extend `batch` to 48 bits. */
-  waits = 29,
+  priority = 116,
+  state = 117,
 }
 
 /** How likely a job is to have crashed its worker. See `crash-isolation.ts`. */
@@ -143,7 +139,7 @@ export class JobTable extends Pages {
   /** Rebuilds the list of free rows after a snapshot was loaded. */
   /** The table never shrinks, but the snapshots should after a backlog has drained. */
   override isUnused(page: Uint8Array): boolean {
-    for (let at = B.state; at < page.length; at += strideBytes) if ((page[at] & stateMask) !== 0) return false;
+    for (let at = B.state; at < page.length; at += strideBytes) if (page[at] !== 0) return false;
     return true;
   }
 
@@ -316,52 +312,42 @@ export class JobTable extends Pages {
 
   /** The serial of the job's batch, or 0. */
   batch(row: number): number {
-    const page = this.i32[row >>> 10];
-    const at = (row & 1023) * integers;
-    const high = page[at + I2.waits] >>> 16;
-    return (page[at + I2.batch] >>> 0) + (high === 0 ? 0 : high * 2 ** 32);
+    return this.f64[row >>> 10][(row & 1023) * doubles + F.batch];
   }
   setBatch(row: number, value: number): void {
-    const page = this.i32[row >>> 10];
-    const at = (row & 1023) * integers;
-    page[at + I2.batch] = value | 0;
-    page[at + I2.waits] = ((value / 2 ** 32) << 16) | this.waits(row);
+    this.f64[row >>> 10][(row & 1023) * doubles + F.batch] = value;
   }
 
-  /** The features' parking counters, packed into 16 bits. It is 0 unless the job is parked. See `park`. */
+  /** The features' parking counters, packed into one integer. It is 0 unless the job is parked. See `park`. */
   waits(row: number): number {
-    return this.i32[row >>> 10][(row & 1023) * integers + I2.waits] & 0xffff;
+    return this.i32[row >>> 10][(row & 1023) * integers + I.waits];
   }
   setWaits(row: number, value: number): void {
-    const page = this.i32[row >>> 10];
-    const at = (row & 1023) * integers + I2.waits;
-    page[at] = (page[at] & ~0xffff) | value;
+    this.i32[row >>> 10][(row & 1023) * integers + I.waits] = value;
   }
 
   /** Says which features apply to the job. See `jobFlag`. It is 0 for a plain job. */
   flags(row: number): number {
-    return this.i32[row >>> 10][(row & 1023) * integers + I.flags] >>> flagsShift;
+    return this.i32[row >>> 10][(row & 1023) * integers + I.flags];
   }
   hasFlag(row: number, flag: number): boolean {
     return (this.flags(row) & flag) !== 0;
   }
   setFlag(row: number, flag: number): void {
     this.keep(row);
-    this.i32[row >>> 10][(row & 1023) * integers + I.flags] |= flag << flagsShift;
+    this.i32[row >>> 10][(row & 1023) * integers + I.flags] |= flag;
   }
   clearFlag(row: number, flag: number): void {
     this.keep(row);
-    this.i32[row >>> 10][(row & 1023) * integers + I.flags] &= ~(flag << flagsShift);
+    this.i32[row >>> 10][(row & 1023) * integers + I.flags] &= ~flag;
   }
 
   /** A value of `JobState`, or 0 if the row is free. */
   state(row: number): number {
-    return this.u8[row >>> 10][(row & 1023) * strideBytes + B.state] & stateMask;
+    return this.u8[row >>> 10][(row & 1023) * strideBytes + B.state];
   }
   setState(row: number, value: number): void {
-    const page = this.u8[row >>> 10];
-    const at = (row & 1023) * strideBytes + B.state;
-    page[at] = (page[at] & ~stateMask) | value;
+    this.u8[row >>> 10][(row & 1023) * strideBytes + B.state] = value;
   }
 
   /** The priority is 0 for critical, 1 for high, 2 for normal, and 3 to 9 for lower priorities. */
@@ -409,5 +395,3 @@ export class JobTable extends Pages {
 const History = { revived: 16, suspicion: 96, values: 128 } as const;
 const suspicionShift = 5;
 const priorityMask = 15;
-const stateMask = 15;
-const flagsShift = 12;
