@@ -333,6 +333,19 @@ function randomLine(dice: Dice, jobs: number): string {
   ]);
 }
 
+/** A job that is said to be ready must be fetched next, and a job that is said to be blocked must not. */
+function expectExplainToPredictFetch(transcript: Transcript, queue: string): void {
+  const run = (line: string): string => transcript.run(line).split("-> ")[1];
+  run("tick");
+  const jobs = Array.from({ length: transcript.bench.engine.jobsAdded }, (_, i) => String.fromCharCode(65 + i));
+  const explanations = jobs.map((job) => [job, run(`explain ${job}`)]);
+  const [fetched] = run(`fetch queue=${queue} lease=1`).split(" ");
+  for (const [job, text] of explanations) {
+    if (text.includes(`next in line in queue ${queue}`)) expect(fetched, text).toBe(job);
+    if (job === fetched) expect(text).not.toMatch(/\| (?!ready|inLine|noWorker|expires)/);
+  }
+}
+
 async function runRandomProgram(seed: number): Promise<void> {
   const dice = new Dice(seed);
   const transcript = new Transcript();
@@ -359,6 +372,7 @@ async function runRandomProgram(seed: number): Promise<void> {
     if (dice.chance(10) && bench.engine.fetchable(["q"], bench.nowMs) > 0)
       if (transcript.run("fetch queue=q").endsWith("nothing"))
         expect(bench.engine.fetchable(["q"], bench.nowMs)).toBe(0);
+    if (i % 10 === 9) expectExplainToPredictFetch(transcript, i % 20 === 9 ? "p" : "q");
   }
   // The snapshot that started halfway must not contain any of the later changes.
   const { cut, digest } = snapshot!;
