@@ -334,14 +334,23 @@ func (c *Client) DrainQueue(ctx context.Context, queue string, options ...CallOp
 	return err
 }
 
-// ClearQueue deletes all pending and scheduled jobs in a queue.
+// ClearQueueOptions holds the options of [Client.ClearQueue].
+type ClearQueueOptions struct {
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
+	// steps.
+	IncludeWorkflows bool
+}
+
+// ClearQueue deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that
+// have started: those that have recorded a step, and the child jobs that a step has enqueued.
 //
 // queue: The name of the queue.
-func (c *Client) ClearQueue(ctx context.Context, queue string, options ...CallOption) error {
+func (c *Client) ClearQueue(ctx context.Context, queue string, o ClearQueueOptions, options ...CallOption) (ClearResult, error) {
 	check, request := new(argumentCheck), new(corvov1.ClearQueueRequest)
 	request.Name = queue
-	_, err := checkedCall(ctx, c, check, c.rpc.queue.ClearQueue, request, options...)
-	return err
+	request.IncludeWorkflows = o.IncludeWorkflows
+	response, err := checkedCall(ctx, c, check, c.rpc.queue.ClearQueue, request, options...)
+	return decodeClearResult(response), err
 }
 
 // DestroyQueue deletes a queue together with all of its jobs, settings and unique keys. The request succeeds
@@ -1111,8 +1120,9 @@ type CountJobsOptions struct {
 	Filter *JobFilter
 
 	// By is the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this list, you get only the
-	// total. The list can have at most 8 items.
+	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts
+	// once for each kind of hold that it has. If you omit this list, you get only the total. The list can have at
+	// most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -2630,6 +2640,14 @@ type JobFilter struct {
 	// LimitKey matches jobs that use this key of the limit `LimitName`, or of any limit if you do not name one. An
 	// empty key matches jobs that use the limit without a key.
 	LimitKey *string
+
+	// HoldKind matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`.
+	// A bulk approval or rejection decides a job's first hold, so it considers only that one. The list can have at
+	// most 100 items.
+	HoldKind []HoldKind
+
+	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
+	Suspended *bool
 }
 
 func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilter {
@@ -2667,6 +2685,8 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.Sequence = notEmptyText(check, "sequence", value.Sequence)
 	message.LimitName = notEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
+	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant"), func(item HoldKind) string { return string(item) })
+	message.Suspended = value.Suspended
 	return message
 }
 
@@ -3060,6 +3080,9 @@ type FoundJob struct {
 	// Holds is why the job is held, newest first, except that a question comes last. It is empty unless the job is
 	// held.
 	Holds []HoldInfo
+
+	// Suspended is true if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
+	Suspended bool
 }
 
 func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
@@ -3094,6 +3117,7 @@ func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
 	value.Agent = decodeIfSet(message.GetAgent(), decodeAgentPosition)
 	value.Flow = decodeIfSet(message.GetFlow(), decodeFlow)
 	value.Holds = mapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
+	value.Suspended = message.GetSuspended()
 	return value
 }
 
@@ -3483,7 +3507,7 @@ type BulkPreview struct {
 	// ExpiresAt is when the token expires.
 	ExpiresAt time.Time
 
-	// Groups is the number of matching jobs for each queue and state, largest group first.
+	// Groups is the number of matching jobs for each queue, state and reason for waiting, largest group first.
 	Groups []BulkGroup
 
 	// Sample is the IDs of the first few matching jobs.
@@ -3503,7 +3527,7 @@ func decodeBulkPreview(message *corvov1.PreviewBulkResponse) (value BulkPreview)
 	return value
 }
 
-// BulkGroup is the matching jobs that share a queue and a state.
+// BulkGroup is the matching jobs that share a queue, a state and the reason why they wait.
 type BulkGroup struct {
 	// Queue is the queue that the jobs are in.
 	Queue string
@@ -3513,6 +3537,13 @@ type BulkGroup struct {
 
 	// Count is the number of jobs in the group.
 	Count int64
+
+	// HoldKind is the kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless
+	// they are held.
+	HoldKind string
+
+	// Suspended is true if the jobs are suspended until a step finishes.
+	Suspended bool
 }
 
 func decodeBulkGroup(message *corvov1.BulkGroup) (value BulkGroup) {
@@ -3522,6 +3553,8 @@ func decodeBulkGroup(message *corvov1.BulkGroup) (value BulkGroup) {
 	value.Queue = message.GetQueue()
 	value.State = JobState(message.GetState())
 	value.Count = message.GetCount()
+	value.HoldKind = message.GetHoldKind()
+	value.Suspended = message.GetSuspended()
 	return value
 }
 
@@ -3765,6 +3798,21 @@ func decodeRetention(message *corvov1.Retention) (value Retention) {
 	value.Dead = mapPointer(message.DeadMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.Cancelled = mapPointer(message.CancelledMs, func(item int64) time.Duration { return time.Duration(item) * time.Millisecond })
 	value.MaxBytes = message.GetMaxBytes()
+	return value
+}
+
+// ClearResult is the result of `ClearQueue`.
+type ClearResult struct {
+	// Kept is the number of pending and scheduled jobs that were kept because they belong to workflows that have
+	// started.
+	Kept int
+}
+
+func decodeClearResult(message *corvov1.ClearQueueResponse) (value ClearResult) {
+	if message == nil {
+		return value
+	}
+	value.Kept = int(message.GetKept())
 	return value
 }
 
@@ -5986,7 +6034,7 @@ const (
 	// A queue was paused with `DrainQueue`, so that its running jobs can finish.
 	EventTypeQueueDrained EventType = "queue_drained"
 
-	// A queue's pending and scheduled jobs were deleted.
+	// A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
 	EventTypeQueueCleared EventType = "queue_cleared"
 
 	// A queue was deleted together with its jobs.

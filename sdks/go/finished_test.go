@@ -189,8 +189,11 @@ func TestWhatEndsAWait(t *testing.T) {
 		do     func(client *corvo.Client, queue, id string) error
 		wanted error
 	}{
-		"deleted":   {func(_ *corvo.Client, _, id string) error { return other.Delete(within(t), id) }, corvo.NotFound},
-		"cleared":   {func(_ *corvo.Client, q, _ string) error { return other.ClearQueue(within(t), q) }, corvo.NotFound},
+		"deleted": {func(_ *corvo.Client, _, id string) error { return other.Delete(within(t), id) }, corvo.NotFound},
+		"cleared": {func(_ *corvo.Client, q, _ string) error {
+			_, err := other.ClearQueue(within(t), q, corvo.ClearQueueOptions{})
+			return err
+		}, corvo.NotFound},
 		"destroyed": {func(_ *corvo.Client, q, _ string) error { return other.DestroyQueue(within(t), q) }, corvo.NotFound},
 		"closed":    {func(client *corvo.Client, _, _ string) error { client.Close(); return nil }, corvo.Cancelled},
 	} {

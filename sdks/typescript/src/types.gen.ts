@@ -519,6 +519,14 @@ export interface JobFilter {
    * key matches jobs that use the limit without a key.
    */
   limitKey?: string;
+  /**
+   * Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`. A bulk
+   * approval or rejection decides a job's first hold, so it considers only that one. The list can have at most
+   * 100 items.
+   */
+  holdKind?: readonly HoldKind[];
+  /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
+  suspended?: boolean;
 }
 
 /** The number of matching jobs, in total and by field value. */
@@ -748,6 +756,8 @@ export interface FoundJob {
   flow: Flow | undefined;
   /** Why the job is held, newest first, except that a question comes last. It is empty unless the job is held. */
   holds: HoldInfo[];
+  /** True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`. */
+  suspended: boolean;
 }
 
 /** The limits of an agent job, and how much of them the job has used. */
@@ -984,13 +994,13 @@ export interface BulkPreview {
   token: string;
   /** When the token expires. */
   expiresAt: Date | undefined;
-  /** The number of matching jobs for each queue and state, largest group first. */
+  /** The number of matching jobs for each queue, state and reason for waiting, largest group first. */
   groups: BulkGroup[];
   /** The IDs of the first few matching jobs. */
   sample: string[];
 }
 
-/** The matching jobs that share a queue and a state. */
+/** The matching jobs that share a queue, a state and the reason why they wait. */
 export interface BulkGroup {
   /** The queue that the jobs are in. */
   queue: string;
@@ -998,6 +1008,13 @@ export interface BulkGroup {
   state: JobState;
   /** The number of jobs in the group. */
   count: number;
+  /**
+   * The kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless they are
+   * held.
+   */
+  holdKind: string;
+  /** True if the jobs are suspended until a step finishes. */
+  suspended: boolean;
 }
 
 /** A bulk action that runs in the background. */
@@ -1121,6 +1138,12 @@ export interface Retention {
   cancelledMs: number | undefined;
   /** The most disk space that finished jobs may use, in bytes. It is 0 if there is no limit. */
   maxBytes: number;
+}
+
+/** The result of `clearQueue`. */
+export interface ClearResult {
+  /** The number of pending and scheduled jobs that were kept because they belong to workflows that have started. */
+  kept: number;
 }
 
 /** The health of a cluster, as one of its nodes sees it. */
@@ -2263,6 +2286,15 @@ export interface PauseQueueOptions extends ChangeOptions {
   note?: string;
 }
 
+/** The options of `client.clearQueue`. */
+export interface ClearQueueOptions extends ChangeOptions {
+  /**
+   * Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded
+   * steps.
+   */
+  includeWorkflows?: boolean;
+}
+
 /** The options of `client.setThrottle`. */
 export interface SetThrottleOptions extends ChangeOptions {
   /** The maximum number of jobs that can start within one window. The largest allowed value is 1,000,000. */
@@ -2489,8 +2521,9 @@ export interface CountJobsOptions extends CallOptions {
   filter?: JobFilter;
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this list, you get only the
-   * total. The list can have at most 8 items.
+   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts
+   * once for each kind of hold that it has. If you omit this list, you get only the total. The list can have at
+   * most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */

@@ -112,7 +112,7 @@ function describeFields(message, requests) {
       const rules = getOption(desc, extensions.field);
       const kind = kindOf(desc);
       const enumWords = desc.enum?.values.slice(1).map((value) => enumWord(desc.enum, value.name));
-      const words = enumWords ?? (rules.knownWords ? rules.knownWords.split(" ") : rules.words);
+      const words = enumWords ?? (rules.knownWords ? rules.knownWords.split(" ") : (rules.items ?? rules).words);
       const isNested = requests && kind === "object" && desc.fieldKind === "message" && !requests.has(desc.message);
       return {
         name,

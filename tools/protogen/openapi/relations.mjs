@@ -80,7 +80,8 @@ const conditions = {
   limit_key: { type: "string" },
   ...every(moments, someTime),
   ...every("attempt_min attempt_max", someNumber),
-  state: { type: "array", minItems: 1 },
+  ...every("state hold_kind", { type: "array", minItems: 1 }),
+  suspended: { type: "boolean" },
   tags: { type: "object", minProperties: 1 },
   ...every("has_errors agent", { const: true }),
 };

@@ -141,7 +141,8 @@ export function buildModel(schema) {
       return inner ? value(findField(field.message, inner), "output", field) : value(field, "output");
     }
     const fields = visibleFields(method.output).filter(({ name }) => !Object.values(cursorFields).includes(name));
-    if (fields.length < 2) return fields[0] && value(fields[0], "output");
+    // A response that names its type stays an object, because a bare value could be mistaken for something else.
+    if (fields.length < 2 && !option(method.output, "sdk_type")) return fields[0] && value(fields[0], "output");
     return { codec: codecFor({ message: method.output }, {}, {}, { typeName: messageType(method.output, "output") }) };
   }
 

@@ -726,6 +726,7 @@ export interface DrainQueueResponse {
 
 export interface ClearQueueResponse {
   status: string;
+  kept?: number;
 }
 
 export interface DestroyQueueResponse {
@@ -1314,6 +1315,7 @@ export interface JobSummary {
   agent?: AgentState;
   flow?: Flow;
   holds?: Hold[];
+  suspended?: boolean;
 }
 
 export interface JobCount {
@@ -1373,6 +1375,8 @@ export interface BulkGroup {
   queue: string;
   state: string;
   count: number;
+  hold_kind?: string;
+  suspended?: boolean;
 }
 
 export interface BulkItemOutcome {

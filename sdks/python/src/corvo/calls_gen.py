@@ -74,6 +74,7 @@ from .types_gen import (
     BulkItemOutcome,
     QueueInfo,
     Retention,
+    ClearResult,
     ClusterStatus,
     SnapshotInfo,
     NodeInfo,
@@ -154,6 +155,7 @@ from .types_gen import (
     decode_bulk_item_outcome,
     decode_queue_info,
     decode_retention,
+    decode_clear_result,
     decode_cluster_status,
     decode_snapshot_info,
     decode_node_info,
@@ -641,8 +643,9 @@ class SearchBase(Calls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-                list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
+                separately, and a job counts once for each kind of hold that it has. If you omit this list, you
+                get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -1734,18 +1737,24 @@ class ClientBase(Calls):
         )
         await self._change(request, queue_pb2.DrainQueueResponse, request_id)
 
-    async def clear_queue(self, queue: str, *, request_id: str | None = None) -> None:
-        """Deletes all pending and scheduled jobs in a queue.
+    async def clear_queue(self, queue: str, *, include_workflows: bool | None = None, request_id: str | None = None) -> ClearResult:
+        """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
+        started: those that have recorded a step, and the child jobs that a step has enqueued.
 
         Args:
             queue: The name of the queue.
+            include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
+                together with their recorded steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = queue_pb2.ClearQueueRequest(
             name=queue,
+            include_workflows=include_workflows,
         )
-        await self._change(request, queue_pb2.ClearQueueResponse, request_id)
+        response = await self._change(request, queue_pb2.ClearQueueResponse, request_id)
+        result: ClearResult = decode_clear_result(response)
+        return result
 
     async def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the
@@ -2430,8 +2439,9 @@ class SyncSearchBase(SyncCalls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
-                list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
+                separately, and a job counts once for each kind of hold that it has. If you omit this list, you
+                get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -3204,15 +3214,18 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.drain_queue(queue, request_id=request_id))
 
-    def clear_queue(self, queue: str, *, request_id: str | None = None) -> None:
-        """Deletes all pending and scheduled jobs in a queue.
+    def clear_queue(self, queue: str, *, include_workflows: bool | None = None, request_id: str | None = None) -> ClearResult:
+        """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
+        started: those that have recorded a step, and the child jobs that a step has enqueued.
 
         Args:
             queue: The name of the queue.
+            include_workflows: Also deletes the pending and scheduled jobs of workflows that have started,
+                together with their recorded steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.clear_queue(queue, request_id=request_id))
+        return run(self._calls.clear_queue(queue, include_workflows=include_workflows, request_id=request_id))
 
     def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the

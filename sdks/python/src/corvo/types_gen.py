@@ -73,6 +73,7 @@ __all__ = [
     "BulkItemOutcome",
     "QueueInfo",
     "Retention",
+    "ClearResult",
     "ClusterStatus",
     "SnapshotInfo",
     "NodeInfo",
@@ -831,6 +832,11 @@ class JobFilter:
         limit_name: Matches jobs that use the limit with this name.
         limit_key: Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not
             name one. An empty key matches jobs that use the limit without a key.
+        hold_kind: Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or
+            `budget`. A bulk approval or rejection decides a job's first hold, so it considers only that one. The
+            list can have at most 100 items.
+        suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
+            only the other jobs.
     """
 
     queue: str | None = None
@@ -866,6 +872,8 @@ class JobFilter:
     sequence: str | None = None
     limit_name: str | None = None
     limit_key: str | None = None
+    hold_kind: Sequence[HoldKind] | None = None
+    suspended: bool | None = None
 
 
 def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
@@ -903,6 +911,8 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
+        suspended=value.suspended,
     )
 
 
@@ -1246,6 +1256,8 @@ class FoundJob:
         flow: The job's limits, group and sequence, if it has any.
         holds: Why the job is held, newest first, except that a question comes last. It is empty unless the
             job is held.
+        suspended: True if the job is suspended until a step finishes. Its state is then `scheduled` or
+            `held`.
     """
 
     id: str
@@ -1276,6 +1288,7 @@ class FoundJob:
     agent: AgentPosition | None
     flow: Flow | None
     holds: list[HoldInfo]
+    suspended: bool
 
     @property
     def payload(self) -> Any:
@@ -1320,6 +1333,7 @@ def decode_found_job(message: search_pb2.JobSummary) -> FoundJob:
         agent=decode_agent_position(message.agent) if message.HasField("agent") else None,
         flow=decode_flow(message.flow) if message.HasField("flow") else None,
         holds=[decode_hold_info(item) for item in message.holds],
+        suspended=message.suspended,
     )
 
 
@@ -1601,7 +1615,8 @@ class BulkPreview:
         eligible: How many of the matching jobs are in a state that allows the action.
         token: A token that you can pass to `Bulk` to apply the action to exactly these jobs.
         expires_at: When the token expires.
-        groups: The number of matching jobs for each queue and state, largest group first.
+        groups: The number of matching jobs for each queue, state and reason for waiting, largest group
+            first.
         sample: The IDs of the first few matching jobs.
     """
 
@@ -1626,17 +1641,22 @@ def decode_bulk_preview(message: bulk_pb2.PreviewBulkResponse) -> BulkPreview:
 
 @dataclass(frozen=True, slots=True)
 class BulkGroup:
-    """The matching jobs that share a queue and a state.
+    """The matching jobs that share a queue, a state and the reason why they wait.
 
     Attributes:
         queue: The queue that the jobs are in.
         state: The state that the jobs are in.
         count: The number of jobs in the group.
+        hold_kind: The kind of the jobs' first hold, which an approval or rejection would decide. It is empty
+            unless they are held.
+        suspended: True if the jobs are suspended until a step finishes.
     """
 
     queue: str
     state: JobState
     count: int
+    hold_kind: str | None
+    suspended: bool
 
 
 def decode_bulk_group(message: bulk_pb2.BulkGroup) -> BulkGroup:
@@ -1644,6 +1664,8 @@ def decode_bulk_group(message: bulk_pb2.BulkGroup) -> BulkGroup:
         queue=message.queue,
         state=convert.word(message.state),
         count=message.count,
+        hold_kind=message.hold_kind or None,
+        suspended=message.suspended,
     )
 
 
@@ -1857,6 +1879,24 @@ def decode_retention(message: queue_pb2.Retention) -> Retention:
         dead=message.dead_ms / 1000 if message.HasField("dead_ms") else None,
         cancelled=message.cancelled_ms / 1000 if message.HasField("cancelled_ms") else None,
         max_bytes=message.max_bytes or None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ClearResult:
+    """The result of `clear_queue`.
+
+    Attributes:
+        kept: The number of pending and scheduled jobs that were kept because they belong to workflows that
+            have started.
+    """
+
+    kept: int
+
+
+def decode_clear_result(message: queue_pb2.ClearQueueResponse) -> ClearResult:
+    return ClearResult(
+        kept=message.kept,
     )
 
 

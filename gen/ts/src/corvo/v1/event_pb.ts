@@ -353,7 +353,7 @@ export enum EventType {
   QUEUE_DRAINED = 30,
 
   /**
-   * A queue's pending and scheduled jobs were deleted.
+   * A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
    *
    * @generated from enum value: EVENT_TYPE_QUEUE_CLEARED = 31;
    */
