@@ -103,6 +103,8 @@ test.each<[string, unknown]>([
   ["created_before", null],
   ["attempt_max", null],
   ["limit_key", null],
+  ["hold_kind", []],
+  ["suspended", null],
   ["has_errors", false],
 ])("a bulk filter rejects %s: %j, but a search ignores it", async (name, value) => {
   const id = await rest.add("kept");
@@ -123,6 +125,8 @@ test.each([
   { created_before: "" },
   { limit_key: "" },
   { state: ["daed"] },
+  { hold_kind: [""] },
+  { hold_kind: [null] },
   { state: [null] },
   { priority: "hihg" },
   { tags: { customer: null } },

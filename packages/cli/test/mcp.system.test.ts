@@ -92,10 +92,14 @@ test("by default an agent can find out why a job failed, and can change nothing"
 
   const { tools } = await client.listTools();
   expect(tools.map(({ name }) => name).join(" ")).toBe(
-    "overview list_queues search_jobs get_job explain_job error_groups",
+    "overview list_queues search_jobs count_jobs get_job explain_job error_groups",
   );
   expect(await json("overview")).toMatchObject({ jobs: { dead: 1 }, needs_attention: [{ name: "mail" }] });
   expect(await json("list_queues")).toMatchObject([{ name: "mail" }]);
+  expect(await json("search_jobs", { state: ["dead"], hold_kind: ["question"] })).toMatchObject({ jobs: [] });
+  expect(await json("count_jobs", { filter: { state: ["dead"] }, by: ["suspended"] })).toMatchObject({
+    counts: [{ value: "false", count: 1 }],
+  });
   expect(await json("search_jobs", { state: ["dead"] })).toMatchObject({ jobs: [{ id: job_id }] });
   expect(await json("explain_job", { job_id })).toMatchObject({ state: "dead" });
   expect(await call(client, "error_groups")).toContain("SMTP timeout");

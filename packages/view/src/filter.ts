@@ -3,6 +3,7 @@
 
 import { jobIdSequences } from "@corvo/protocol";
 import { type FlowFilter, wantedFlowValues } from "./flow.js";
+import { holdCondition } from "./holds.js";
 import { type Condition, jqCondition } from "./jq.js";
 import { jsonContains, textContains } from "./json-text.js";
 import { priorityNumber } from "./priorities.js";
@@ -20,6 +21,10 @@ export interface JobFilter extends FlowFilter {
   /** Restricts the search to these queues, whatever the other conditions say. */
   onlyQueues?: readonly string[];
   states?: readonly string[];
+  holdKinds?: readonly string[];
+  /** Compares `holdKinds` only with a job's first hold. */
+  firstHoldOnly?: boolean;
+  suspended?: boolean;
   priority?: string;
   tags?: readonly (readonly [string, string])[];
   payloadContains?: string;
@@ -116,9 +121,7 @@ export function planFilter(
   test = payloadTest(filter),
 ): Plan {
   const nothing: Plan = { sources: [], rest: [], test, known: 0 };
-  const states = filter.states?.length
-    ? [...new Set(filter.states.map((name) => stateNumbers.get(name)))].filter((n) => n !== undefined)
-    : allStates;
+  const states = chosenStates(filter);
   const chosen = chosenQueues(filter, queues);
   const rest = conditions(filter);
   if (states.length === 0 || chosen?.length === 0) return nothing;
@@ -147,6 +150,12 @@ export function planFilter(
   const byQueue = queueSources(all, states);
   if (byQueue !== undefined) return { sources: byQueue, rest, ...facts };
   return { sources: [everyJob], rest: [...inScope, ...rest], ...facts };
+}
+
+/** Returns the states in which a job can match. Holds and suspension imply states that have an index. */
+function chosenStates({ states, holdKinds, suspended }: JobFilter): number[] {
+  const possible = holdKinds?.length ? ["held"] : suspended ? ["held", "scheduled"] : [...stateNumbers.keys()];
+  return possible.filter((name) => !states?.length || states.includes(name)).map((name) => stateNumbers.get(name)!);
 }
 
 function payloadTest({ payloadContains, payloadJq }: JobFilter): PayloadTest {
@@ -293,6 +302,8 @@ function conditions(f: JobFilter): Condition[] {
   }
   for (const [key, value] of f.tags ?? []) found.push(tagCondition(key, value));
   for (const value of wantedFlowValues(f)) found.push(pairCondition(flowPair(value)));
+  if (f.holdKinds?.length) found.push(holdCondition(f.holdKinds, f.firstHoldOnly));
+  if (f.suspended !== undefined) add(f.suspended ? "j.suspended IS NOT NULL" : "j.suspended IS NULL");
   if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));

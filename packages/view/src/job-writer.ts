@@ -32,6 +32,8 @@ const columns = [
   "cause",
   "errors",
   "hold",
+  "hold_kinds",
+  "suspended",
   "cost",
 ] as const;
 /** Columns that most jobs leave empty. Rows without them use a shorter statement, which saves a third of the time. */
@@ -51,6 +53,8 @@ const optionalColumns = new Set([
   "cause",
   "errors",
   "hold",
+  "hold_kinds",
+  "suspended",
   "cost",
 ]);
 const plainColumns = columns.filter((name) => !optionalColumns.has(name));

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 14;
+export const schemaVersion = 15;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -47,6 +47,8 @@ CREATE TABLE jobs(
   cause TEXT,
   errors TEXT,
   hold BLOB,
+  hold_kinds TEXT,
+  suspended INTEGER,
   cost REAL
 );
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;

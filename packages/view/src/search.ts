@@ -12,7 +12,7 @@ import { addTextFunctions } from "./json-text.js";
 import { DamagedPayload, type PayloadReader, textOf } from "./payloads.js";
 import { type Candidate, Scanner, type ScanOptions, select, type Visited } from "./scan.js";
 import { type Db, fact } from "./schema.js";
-import { type SelectedRow, type Selection, selectionOf } from "./selection.js";
+import { type SelectedRow, type Selection, selectedColumns, selectionOf } from "./selection.js";
 import { type SummaryRow, summaryColumns, summaryOf } from "./summary.js";
 import { addTagFunction } from "./tags.js";
 
@@ -194,14 +194,14 @@ export class Searcher {
     return this.reading(deadlineMs, (index) => {
       const plan = this.plan(filter, this.loadQueues());
       const rows: SelectedRow[] = [];
+      const columns = { sql: selectedColumns, values: [] };
       if (plan.test.conditions.length === 0) {
-        for (const row of this.matches(plan, { sql: "j.seq, j.created, j.queue, j.state", values: [] }))
-          if (rows.push(row as SelectedRow) > max) break;
+        for (const row of this.matches(plan, columns)) if (rows.push(row as SelectedRow) > max) break;
         return selectionOf(index, rows, max, this.names);
       }
       const after = before === undefined ? undefined : { key: before, seq: before };
-      const take = ({ job }: Visited): boolean => rows.push([job.seq, job.created, job.queue, job.state]) <= max;
-      const end = this.walk(plan, { after }, take, () => true);
+      const take = ({ match }: Visited): boolean => rows.push(match as SelectedRow) <= max;
+      const end = this.walk(plan, { after, columns }, take, () => true);
       return { ...selectionOf(index, rows, max, this.names), continuesBefore: end?.isEarly ? end.last.seq : undefined };
     });
   }

@@ -8,15 +8,25 @@ export interface Selection {
   seqs: Float64Array;
   created: Float64Array;
   states: Uint8Array;
-  /** The number of jobs for each queue and state, the largest first. */
-  groups: [queue: string, state: number, count: number][];
+  /** The number of jobs for each queue, state, kind of first hold and suspension, the largest first. */
+  groups: [queue: string, state: number, count: number, holdKind: string, suspended: boolean][];
   /** Whether there are more matching jobs than these. */
   cut: boolean;
   /** If the search has stopped early, it continues with the jobs before this sequence. */
   continuesBefore?: number;
 }
 
-export type SelectedRow = [seq: number, created: number, queue: number, state: number];
+/** The columns of a `SelectedRow`. */
+export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kinds ->> 0, j.suspended";
+
+export type SelectedRow = [
+  seq: number,
+  created: number,
+  queue: number,
+  state: number,
+  holdKind: string | null,
+  suspended: 1 | null,
+];
 
 /** Makes a selection from up to `max` rows in any order. */
 export function selectionOf(
@@ -28,11 +38,13 @@ export function selectionOf(
   const cut = rows.length > max;
   if (cut) rows.length = max;
   if (rows.some((row, i) => i > 0 && row[0] < rows[i - 1][0])) rows.sort((a, b) => a[0] - b[0]);
-  const groups = new Map<number, Selection["groups"][number]>();
-  for (const [, , queue, state] of rows) {
-    const group = groups.get(queue * 16 + state);
+  const groups = new Map<number | string, Selection["groups"][number]>();
+  for (const [, , queue, state, holdKind, suspended] of rows) {
+    // Most jobs get a numeric key, which is much faster.
+    const key = holdKind || suspended ? `${queue} ${holdKind} ${suspended}` : queue * 16 + state;
+    const group = groups.get(key);
     if (group) group[2]++;
-    else groups.set(queue * 16 + state, [queueNames.get(queue) ?? "", state, 1]);
+    else groups.set(key, [queueNames.get(queue) ?? "", state, 1, holdKind ?? "", suspended === 1]);
   }
   return {
     index,
@@ -54,9 +66,9 @@ export function joinedSelection(parts: readonly Selection[]): Selection {
   for (const part of parts) {
     at -= part.seqs.length;
     for (const name of ["seqs", "created", "states"] as const) all[name].set(part[name], at);
-    for (const [queue, state, count] of part.groups) {
-      const key = `${state} ${queue}`;
-      groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0)]);
+    for (const [queue, state, count, ...cause] of part.groups) {
+      const key = `${state} ${cause} ${queue}`;
+      groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0), ...cause]);
     }
   }
   return { ...all, index: parts[0].index, groups: largestFirst(groups.values()), cut: parts.some(({ cut }) => cut) };

@@ -7,11 +7,13 @@ import {
   JobState,
   liveFixedBytes,
   queueFixedBytes,
+  suspendedFlag,
 } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
 import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } from "./facts.js";
+import { holdKindsText } from "./holds.js";
 import { JobWriter } from "./job-writer.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
 import { pairsOfJob, type Rare } from "./tags.js";
@@ -226,6 +228,7 @@ export class ViewStore {
     const attempt = i32[w++];
     const retries = i32[w++];
     const epoch = i32[w++];
+    const suspended = (i32[w++] & suspendedFlag) !== 0;
     const requestBytes = i32[w++];
     const documentBytes = i32[w++];
     const idBytes = i32[w++];
@@ -247,6 +250,7 @@ export class ViewStore {
       failed,
       expires,
       epoch,
+      suspended,
       segment: null,
       position: null,
       worker,
@@ -271,6 +275,7 @@ export class ViewStore {
       failed: r.failedMs,
       expires: r.expireMs,
       epoch: null,
+      suspended: false,
       segment: i32[w],
       position: i32[w + 1],
       worker: r.workerIdEnd > r.workerIdStart ? bytes.toString("utf8", r.workerIdStart, r.workerIdEnd) : null,
@@ -303,6 +308,7 @@ export class ViewStore {
       this.text.jobWritten(seq, serial, flow !== null || wasRevised(bytes, documentStart, documentEnd));
     const plain =
       !entered &&
+      !row.suspended &&
       row.scheduled + row.failed + row.expires === 0 &&
       worker === null &&
       d === noDocument &&
@@ -312,7 +318,8 @@ export class ViewStore {
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, flow, tags];
-    const outcome = [d.cause, d.errors, d.hold, d.cost];
+    const holdKinds = state === JobState.held ? d.hold && holdKindsText(d.hold) : null;
+    const outcome = [d.cause, d.errors, d.hold, holdKinds, row.suspended ? 1 : null, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, flow, tags }))
@@ -391,6 +398,7 @@ interface RowFacts {
   failed: number;
   expires: number;
   epoch: number | null;
+  suspended: boolean;
   segment: number | null;
   position: number | null;
   worker: string | null;

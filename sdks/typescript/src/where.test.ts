@@ -1,3 +1,4 @@
+import { HoldKindSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { expect, test } from "vitest";
 import { whereFilter } from "./where.js";
 
@@ -14,4 +15,11 @@ test("the tag __proto__ is rejected, as the server rejects it", () => {
 test("a * in quotes is a part of the name of a queue", () => {
   expect(whereFilter("queue:pay*", 0)).toEqual({ queue_prefix: "pay" });
   for (const queue of ["*", "pay*", "a*b"]) expect(whereFilter(`queue:"${queue}"`, 0)).toEqual({ queue });
+});
+
+test("a query can name every kind of hold, and can exclude suspended jobs", () => {
+  const kinds = HoldKindSchema.values.slice(1).map(({ localName }) => localName.toLowerCase());
+  expect(whereFilter(`hold:${kinds} suspended:false`, 0)).toEqual({ hold_kind: kinds, suspended: false });
+  for (const query of ['hold:""', "hold:question,", "suspended:no"])
+    expect(() => whereFilter(query, 0)).toThrow(/empty|unknown/);
 });

@@ -19,6 +19,22 @@ export class WhereError extends Error {
 
 const states = ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
 const priorities = ["critical", "high", "normal"];
+const holdKinds = [
+  "operator",
+  "handler",
+  "policy",
+  "max_iterations",
+  "max_cost",
+  "budget",
+  "job_budget",
+  "reservation",
+  "unknown_limit",
+  "failed_sequence",
+  "question",
+  "rejected",
+  "imported",
+  "descendant",
+];
 
 /** A condition: name, operator and value. */
 export interface Term {
@@ -35,6 +51,8 @@ export interface Term {
 const names = [
   "queue",
   "state",
+  "hold",
+  "suspended",
   "priority",
   "id",
   "key",
@@ -117,6 +135,15 @@ function addTerm(
       "state",
       value.split(",").map((state) => knownWord("state", state, states)),
     );
+  } else if (name === "hold") {
+    needSign(term, ":");
+    set(
+      "hold_kind",
+      value.split(",").map((kind) => knownWord("kind of hold", kind, holdKinds)),
+    );
+  } else if (name === "suspended") {
+    needSign(term, ":");
+    set("suspended", knownWord("value", value, ["true", "false"]) === "true");
   } else if (name === "agent") {
     needSign(term, ":");
     if (value !== "true") throw new WhereError(`agent:${value} is not supported`, "use agent:true to find agent jobs");

@@ -157,9 +157,10 @@ function checkCount(plan: PreviewBulkResponse, flags: Flags): void {
 }
 
 function groupLines(plan: PreviewBulkResponse): string[] {
-  const lines = plan.groups
-    .slice(0, groupsShown)
-    .map(({ queue, state, count }) => `  ${count.toLocaleString("en-US")} ${state} in ${queue}`);
+  const lines = plan.groups.slice(0, groupsShown).map(({ queue, state, count, hold_kind, suspended }) => {
+    const cause = [hold_kind, suspended && "suspended"].filter(Boolean).join(", ");
+    return `  ${count.toLocaleString("en-US")} ${state}${cause && ` (${cause})`} in ${queue}`;
+  });
   const rest = plan.groups.slice(groupsShown).reduce((sum, group) => sum + group.count, 0);
   return rest > 0 ? [...lines, `  ${rest.toLocaleString("en-US")} in other queues and states`] : lines;
 }

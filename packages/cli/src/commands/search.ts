@@ -94,6 +94,7 @@ function jobColumns(session: Session): Column<JobSummary>[] {
     { title: "STATE", value: (job) => job.state, paint: (state, job) => paints[job.state]?.(state) ?? state },
     { title: "ATTEMPT", value: attempts, right: true },
     { title: "CREATED", value: (job) => session.time(job.created_at) },
+    { title: "HOLDS", value: (job) => job.holds?.map(({ kind }) => kind).join(), wide: true },
     { title: "KEY", value: (job) => job.unique_key, wide: true },
     { title: "GROUP", value: (job) => job.flow?.group, wide: true },
     { title: "SEQUENCE", value: (job) => job.flow?.sequence?.key, wide: true },

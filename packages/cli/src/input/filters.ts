@@ -13,6 +13,8 @@ import { jobStates, parseChoice, parseTag, priorities, timeOrAgeFlag } from "./v
 const fields: readonly Field[] = methods.previewBulk.fields.find((field) => field.name === "filter")!.fields;
 const fieldNames = fields.map(({ name }) => name);
 
+const holdKinds = fields.find(({ name }) => name === "hold_kind")!.words!;
+
 const timeOverrides = fields
   .filter(({ kind }) => kind === "time")
   .map(({ name, help }): [string, FieldOverride] => [
@@ -34,6 +36,12 @@ const conditionFlags = new RequestFlags(fields, {
       description: `matches jobs in any of these states, separated by commas: ${jobStates.join(", ")}`,
       repeated: false,
       parse: (given) => given.split(",").map((state) => parseChoice("--state", state, jobStates)),
+    },
+    hold_kind: {
+      flag: "hold-kind <kinds>",
+      description: `matches jobs with any of these kinds of hold, separated by commas: ${holdKinds.join(", ")}`,
+      repeated: false,
+      parse: (given, _session, label) => given.split(",").map((kind) => parseChoice(label, kind, holdKinds)),
     },
     priority: {
       flag: "priority <name>",

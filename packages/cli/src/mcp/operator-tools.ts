@@ -66,6 +66,8 @@ const tools: Record<string, Tool> = {
       [
         "queue",
         "state",
+        "hold_kind",
+        "suspended",
         "tags",
         "payload_contains",
         "error_contains",
@@ -79,6 +81,11 @@ const tools: Record<string, Tool> = {
     ),
     run: searchJobs,
   },
+  count_jobs: apiTool(
+    "countJobs",
+    "Counts jobs by fields such as hold_kind. The filter takes the conditions of search_jobs.",
+    ["filter", "by", "limit"],
+  ),
   get_job: {
     ...apiTool("getJob", "Returns a job with its result, errors, latest steps and latest output.", ["job_id"]),
     run: (client, args) => describeJob(client, String(args.job_id)),

@@ -86,7 +86,7 @@ export class FeedChunks {
   }
 }
 
-/** The fixed part of an unfinished job's record has the header, 7 doubles, 9 integers and 4 bytes of padding. */
+/** The fixed part of an unfinished job's record has the header, 7 doubles and 10 integers. */
 export const liveFixedBytes = feedHeaderBytes + 7 * 8 + 10 * 4;
 /** The fixed part of a queue's record has the header, 9 doubles and 2 integers. */
 export const queueFixedBytes = feedHeaderBytes + 9 * 8 + 8;
@@ -123,6 +123,7 @@ export function putLive(s: State, chunks: FeedChunks, into: FeedChunk[], row: nu
   i32[w++] = jobs.attempt(row);
   i32[w++] = jobs.maxRetries(row);
   i32[w++] = jobs.epoch(row);
+  i32[w++] = jobs.flags(row);
   i32[w++] = requestBytes;
   i32[w++] = documentBytes;
   i32[w++] = worker === undefined ? -1 : worker.idBytes;

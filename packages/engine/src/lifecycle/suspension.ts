@@ -46,5 +46,6 @@ export function resume(s: State, row: number): void {
 /** Forgets that a job is suspended. The caller must change the job's state. */
 export function endSuspension(s: State, row: number): void {
   for (const question of holdsOf(s, row).filter(isQuestion)) removeHold(s, row, question);
+  s.jobs.touch(row); // The search index must learn of this even if the job stays held.
   s.jobs.clearFlag(row, suspendedFlag);
 }

@@ -173,7 +173,7 @@ async function preview(
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
-  const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
+  const selection = await select(deps, call, action, filter ?? create(SearchFilterSchema), Number(minIndex));
   const dependsOnHolds = ["cancel", "hold", "approve", "reject"].includes(action);
   let eligible = dependsOnHolds ? await countEligibleHeldJobs(deps, call, selection, action) : 0;
   for (const [, state, count] of selection.groups)
@@ -185,10 +185,12 @@ async function preview(
     eligible: BigInt(eligible),
     token: deps.previews.keep({ ...selection, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
-    groups: selection.groups.map(([queue, state, count]) => ({
+    groups: selection.groups.map(([queue, state, count, holdKind, suspended]) => ({
       queue: ownName(principalOf(call), queue),
       state: jobStateNames[state],
       count: BigInt(count),
+      holdKind,
+      suspended,
     })),
     sample: Array.from(selection.seqs.subarray(0, sampleMax), (seq, i) => formatJobId(selection.created[i], seq)),
     logIndex: BigInt(selection.index),

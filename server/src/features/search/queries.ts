@@ -109,6 +109,8 @@ export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFi
     queue: fullName(who, f.queue),
     queuePrefix: fullName(who, f.queuePrefix),
     states: f.state,
+    holdKinds: f.holdKind,
+    suspended: f.suspended,
     priority: f.priority,
     tags,
     payloadContains: f.payloadContains,

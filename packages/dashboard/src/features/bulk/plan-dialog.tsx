@@ -1,7 +1,7 @@
 // The dialog that previews the jobs that a bulk action would change.
 import { fromJson, type JsonObject } from "@bufbuild/protobuf";
 import { useQuery } from "@connectrpc/connect-query";
-import { BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { type BulkGroup, BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { type JobSummary, SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { whereFilter } from "@corvo/sdk/where";
 import { useMemo, useRef, useState } from "react";
@@ -93,6 +93,9 @@ function Matching({ query, nowMs, ...props }: Omit<PlanProps, "scope"> & Matches
 
 const groupsShown = 4;
 
+const stateText = ({ state, holdKind, suspended }: BulkGroup): string =>
+  [state, holdKind, suspended && "suspended"].filter(Boolean).join(", ");
+
 /** Shows the jobs that the preview has found. */
 function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {
   const at = useRef(serverNow()).current;
@@ -123,12 +126,12 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           </div>
         )}
       </dl>
-      {groups.length > 1 && (
+      {(groups.length > 1 || groups[0]?.holdKind || groups[0]?.suspended) && (
         <ul className="plan-groups">
           {groups.slice(0, groupsShown).map((group) => (
-            <li key={group.queue + group.state}>
+            <li key={group.queue + stateText(group)}>
               <span>{group.queue}</span>
-              <span className="muted">{group.state}</span>
+              <span className="muted">{stateText(group)}</span>
               <span className="n">{exact(group.count)}</span>
             </li>
           ))}

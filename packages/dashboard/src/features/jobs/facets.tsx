@@ -50,6 +50,9 @@ export function Facets({ query, sample, onChange }: FacetProps & Sample) {
     const next = states.includes(state) ? states.filter((each) => each !== state) : [...states, state];
     onChange(setTerm(query, "state", next.join(",")));
   };
+  // These counts read every matching job, so they appear only once the search is about the states that they divide.
+  const offers = (name: string, ...inStates: string[]): boolean =>
+    termValue(query, name) !== "" || inStates.some((state) => states.includes(state));
   return (
     <section className="facets" aria-label="Filters">
       <fieldset>
@@ -62,6 +65,10 @@ export function Facets({ query, sample, onChange }: FacetProps & Sample) {
           </label>
         ))}
       </fieldset>
+      {offers("hold", "held") && <Values name="hold" title="Kind of hold" query={query} onChange={onChange} />}
+      {offers("suspended", "held", "scheduled") && (
+        <Values name="suspended" title="Suspended" query={query} onChange={onChange} />
+      )}
       <Values name="queue" title="Queue" query={query} onChange={onChange} />
       {tags.current.map((name) => (
         <Values key={name} name={name} title={name} query={query} onChange={onChange} />

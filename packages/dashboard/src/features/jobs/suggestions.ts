@@ -17,7 +17,9 @@ export function useSuggestions(typed: string): { text: string; note: string }[] 
     return () => clearTimeout(timer);
   }, [typed]);
   const [, name, prefix] =
-    /^(queue|state|priority|worker|group|sequence|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(settled) ?? [];
+    /^(queue|state|hold|suspended|priority|worker|group|sequence|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(
+      settled,
+    ) ?? [];
   const request = name ? { by: [countedField(name)], prefix } : skipToken;
   const { data, isPlaceholderData } = useFollowed(SearchService.method.countJobs, request, 5000);
   if (!name || isPlaceholderData) return [];
