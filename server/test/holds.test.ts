@@ -1,4 +1,5 @@
 // Holds where they meet the rest of the server: roles, bulk actions, the audit log, events, exports and erasure.
+import { HoldKindSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
@@ -62,6 +63,53 @@ it("skips a job that has got another hold since the preview of a bulk approval",
   await app.post(`jobs/${job_ids[0]}/retry`);
   expect((await rest.post("jobs/bulk", { action: "approve", token })).json.affected).toBe(1);
   expect((await rest.job(job_ids[0])).state).toBe("held");
+});
+
+it("finds, counts and previews jobs by their kinds of hold and by suspension", async () => {
+  const queue = "kinds";
+  const waiting = { steps: [{ name: "paid", wait: { signals: ["paid"] } }], suspend: { steps: ["paid"] } };
+  const [asks, both] = [await jobWith(queue, asking), await jobWith(queue, asking)];
+  const [waits, woken] = [await jobWith(queue, waiting), await jobWith(queue, waiting)];
+  const [delayed, dead] = [await rest.add(queue, { delay_ms: 60_000 }), await rest.add(queue)];
+  await rest.post("jobs/bulk", { action: "hold", job_ids: [both, woken, dead] });
+  await rest.post(`jobs/${dead}/reject`);
+  const found = async (filter: object) =>
+    (await rest.post("jobs/search", { queue, order: "asc", ...filter })).json.jobs.map(({ id }: { id: string }) => id);
+  expect(await found({ suspended: true })).toEqual([asks, both, waits, woken]);
+  await rest.post("signals", { job_id: woken, name: "paid" });
+  expect(await found({ suspended: false })).toEqual([woken, delayed, dead]);
+  expect(await found({ hold_kind: ["question"] })).toEqual([asks, both]);
+  expect(await found({ hold_kind: ["operator", "rejected"] })).toEqual([both, woken]);
+  const { counts } = (await rest.post("jobs/count", { filter: { queue }, by: ["hold_kind", "suspended"] })).json;
+  expect(counts.map(Object.values).join(" ")).toBe(
+    "hold_kind,operator,2 hold_kind,question,2 suspended,false,3 suspended,true,3",
+  );
+
+  // An approval would end the operator's hold on `both`, which the filter does not name.
+  const request = { action: "approve", filter: { queue, hold_kind: ["question"] } };
+  for (const filter of [request.filter, { ...request.filter, payload_contains: "{" }])
+    expect((await rest.post("jobs/bulk/preview", { ...request, filter })).json.groups).toEqual([
+      { queue, state: "held", count: 1, hold_kind: "question", suspended: true },
+    ]);
+  expect((await rest.post("jobs/bulk", request)).json.affected).toBe(0);
+  const unsuspended = { action: "delete", filter: { queue, state: ["scheduled"], suspended: false } };
+  expect((await rest.post("jobs/bulk/preview", unsuspended)).json.sample).toEqual([delayed]);
+
+  expect((await rest.post(`queues/${queue}/clear`)).json).toEqual({ status: "cleared", kept: 1 });
+  expect(await found({ state: ["scheduled"] })).toEqual([waits]);
+  await rest.post(`queues/${queue}/clear`, { include_workflows: true });
+  expect(await found({ state: ["scheduled"] })).toEqual([]);
+});
+
+it("accepts every kind of hold in a filter, and no other word", async () => {
+  const all = HoldKindSchema.values.slice(1).map(({ localName }) => localName.toLowerCase());
+  for (const [hold_kind, status] of [
+    [all, 200],
+    [["questoin"], 400],
+  ]) {
+    expect((await rest.post("jobs/search", { hold_kind })).status).toBe(status);
+    expect((await rest.post("jobs/count", { filter: { hold_kind } })).status).toBe(status);
+  }
 });
 
 it("keeps a question out of the events and the audit log, which outlive its job", async () => {

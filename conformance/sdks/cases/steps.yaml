@@ -19,8 +19,12 @@
               - { waitFor: paid, timeoutMs: 3600000 }
               - { sleep: embargo, ms: 1000 }
     - &held { job: { id: $job.id }, gives: { state: held }, eventually: true, as: seen }
+    - { search: { filter: { queue: =q, holdKind: [question], suspended: true } }, gives: { ids: [$job.id] }, eventually: true }
+    - { search: { filter: { queue: =q, holdKind: [budget] } }, gives: { ids: [] } }
+    - { search: { filter: { queue: =q, suspended: false } }, gives: { ids: [] } }
     - approve: { id: $job.id, holdId: $seen.holds.0.id, note: fine }
     - &suspended { job: { id: $job.id }, gives: { state: scheduled }, eventually: true }
+    - { clearQueue: { queue: =q }, gives: { kept: 1 } }
     - advance: 1000
     - output: { id: $job.id }
       gives:

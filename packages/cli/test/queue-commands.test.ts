@@ -145,7 +145,7 @@ test("on a terminal: questions before deleting, and a slip in a queue's name is 
     code: 1,
     out: "",
     err: "nothing was changed\n",
-    asked: ["Delete the 1204 pending and 3 scheduled jobs of queue emails.send? [y/N] "],
+    asked: ["Delete the 1204 pending and 3 scheduled jobs of queue emails.send, except for started workflows? [y/N] "],
   });
   expect(calls().filter((call) => call.startsWith("POST"))).toEqual([]);
   expect(await corvo("clear emails.send", { tty: true, typed: "y" })).toMatchObject({ code: 0 });

@@ -39,6 +39,8 @@ interface JobEvents {
   queue: string;
   /** Whether the job has a hold other than a question. */
   isReviewed?: boolean;
+  /** Whether events leave open if a clear took the job: it kept some jobs, or an approved job may be retrying. */
+  mayBeCleared?: boolean;
 }
 
 /**
@@ -62,8 +64,11 @@ export class EventCheck {
       this.#take(event);
     }
     if (this.#index < putBack) this.#atMs = 0;
-    for (const [id, { states, queue }] of this.#jobs) {
+    for (const [id, known] of this.#jobs) {
       const now = job(id);
+      if (known.mayBeCleared && now === undefined) known.states = "gone";
+      known.mayBeCleared = false;
+      const { states, queue } = known;
       if (states === "gone") assert(now === undefined, `events say that ${id} is gone, it is ${now?.state}`);
       // Retention removes finished jobs without an event.
       else if (now === undefined)
@@ -106,8 +111,9 @@ export class EventCheck {
     else if (type === "moved" && known) known.queue = queue;
     for (const [id, one] of this.#jobs) {
       const waits = one.states !== "gone" && (one.states.includes("pending") || one.states.includes("scheduled"));
-      if (one.queue === queue && (type === "queue_deleted" || (type === "queue_cleared" && waits)))
-        this.#jobs.set(id, { states: "gone", queue });
+      if (one.queue !== queue || !(type === "queue_deleted" || (type === "queue_cleared" && waits))) continue;
+      if (data.includes('"kept"') || one.states.includes("retrying")) one.mayBeCleared = true;
+      else this.#jobs.set(id, { states: "gone", queue });
     }
   }
 

@@ -266,7 +266,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         },
       };
     case "clear":
-      return { do: "command", command: { verb: "clearQueue", name: queue } };
+      return { do: "command", command: { verb: "clearQueue", name: queue, includeWorkflows: queue === queues[0] } };
     case "destroy":
       return { do: "command", command: { verb: "destroyQueue", name: queue } };
     case "limit":

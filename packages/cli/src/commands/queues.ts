@@ -131,14 +131,19 @@ async function untilIdle(session: Session, name: string, endMs: number): Promise
 export const clear = rpcCommand("clearQueue", {
   command: "clear <queue=name>",
   summary: "delete the pending and scheduled jobs of a queue",
-  examples: ["corvo clear emails.send"],
-  notes: ["Jobs in other states are kept. On a terminal, you are asked to confirm unless you pass --yes."],
-  async confirm({ session, request: { name } }) {
+  examples: ["corvo clear emails.send", "corvo clear emails.send --include-workflows"],
+  notes: [
+    "Jobs in other states are kept. Without --include-workflows, so are the jobs that have recorded a step, and the child jobs of steps.",
+    "On a terminal, you are asked to confirm unless you pass --yes.",
+  ],
+  async confirm({ session, request: { name, include_workflows } }) {
     const queue = session.canAsk ? (await listQueues(session)).find((each) => each.name === name) : undefined;
     const jobs = queue ? `${queue.pending} pending and ${queue.scheduled} scheduled` : "pending and scheduled";
-    return await session.confirm(`Delete the ${jobs} jobs of queue ${name}?`, { inScripts: true });
+    const workflows = `${include_workflows ? "including" : "except for"} started workflows`;
+    return await session.confirm(`Delete the ${jobs} jobs of queue ${name}, ${workflows}?`, { inScripts: true });
   },
-  success: (_, { request }) => `Queue ${request.name} cleared`,
+  success: ({ kept }, { request }) =>
+    `Queue ${request.name} cleared${kept ? `. Kept ${plural(kept, "job")} of started workflows, which --include-workflows would delete.` : ""}`,
 });
 
 export const destroy: CommandSpec = {

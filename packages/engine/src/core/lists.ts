@@ -21,9 +21,16 @@ export function enter(s: State, row: number, queue: Queue, state: number): void 
   s.touchQueue(queue);
   if (queue.scheduler !== undefined) queue.scheduler.entering(row, state, false);
   const list = listOf(jobs, row, state);
-  const tail = queue.tail[list];
   jobs.setState(row, state);
   jobs.setQueue(row, queue.number);
+  link(s, row, queue, list);
+  entered(s, row, queue, state, list);
+}
+
+/** Appends a job to a list. Unlike `enter`, it leaves its state, its timers and the scheduler alone. */
+export function link(s: State, row: number, queue: Queue, list: number): void {
+  const { jobs } = s;
+  const tail = queue.tail[list];
   jobs.setEpoch(row, queue.epoch);
   jobs.setPrev(row, tail);
   jobs.setNext(row, -1);
@@ -35,7 +42,25 @@ export function enter(s: State, row: number, queue: Queue, state: number): void 
   queue.tail[list] = row;
   queue.count[list]++;
   if (list < priorities) s.queuePositions.set(row, queue.order(list).draw());
-  entered(s, row, queue, state, list);
+}
+
+/** Undoes `link`. */
+export function unlink(s: State, row: number, queue: Queue, list: number): void {
+  const { jobs } = s;
+  const prev = jobs.prev(row);
+  const next = jobs.next(row);
+  if (prev === -1) queue.head[list] = next;
+  else {
+    jobs.keep(prev);
+    jobs.setNext(prev, next);
+  }
+  if (next === -1) queue.tail[list] = prev;
+  else {
+    jobs.keep(next);
+    jobs.setPrev(next, prev);
+  }
+  queue.count[list]--;
+  if (list < priorities) queue.order(list).giveBack(s.queuePositions.of(row));
 }
 
 /** Makes a job pending and puts it ahead of all other jobs of its priority. The job must not be in a list. */
@@ -98,21 +123,7 @@ export function leave(s: State, row: number): Queue {
   const queue = s.queues.of(jobs.queue(row));
   s.touchQueue(queue);
   const state = jobs.state(row);
-  const list = listOf(jobs, row, state);
-  const prev = jobs.prev(row);
-  const next = jobs.next(row);
-  if (prev === -1) queue.head[list] = next;
-  else {
-    jobs.keep(prev);
-    jobs.setNext(prev, next);
-  }
-  if (next === -1) queue.tail[list] = prev;
-  else {
-    jobs.keep(next);
-    jobs.setPrev(next, prev);
-  }
-  queue.count[list]--;
-  if (list < priorities) queue.order(list).giveBack(s.queuePositions.of(row));
+  unlink(s, row, queue, listOf(jobs, row, state));
   if (queue.scheduler !== undefined && jobs.hasFlag(row, schedulerFlag)) queue.scheduler.left(row);
   if (state === JobState.active) {
     const ranMs = s.logTimeMs - jobs.startedMs(row);

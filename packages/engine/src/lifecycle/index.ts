@@ -6,6 +6,7 @@ import { defineFeature, rawCommand } from "../core/feature.js";
 import { hasRecordsFlag } from "../core/owned-records.js";
 import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
+import { inStartedWorkflow, restoreMarkedRows } from "./clear.js";
 import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
 import { fail } from "./fail.js";
@@ -24,9 +25,9 @@ import { suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
   tables: [namespaceNumbers, descendantsTable],
-  jobFlags: [hasRecordsFlag, suspendedFlag],
+  jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow],
   holds: lifecycleHolds,
-  hooks: { check: checkHolds },
+  hooks: { check: checkHolds, restored: restoreMarkedRows },
   commands: [
     rawCommand(Verb.ENQUEUE, enqueue),
     rawCommand(Verb.FETCH, fetch),

@@ -12,8 +12,9 @@ import type { State } from "../core/state.js";
 import { encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { JobState } from "../core/tables/job-table.js";
-import { List, listsPerQueue, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
+import { listsPerQueue, type Queue } from "../core/tables/queues.js";
 import { Hashed } from "../core/tables/rolling-hash.js";
+import { clear } from "./clear.js";
 import { clearActiveSuspects } from "./crash-isolation.js";
 import { addTombstone, announceEnd, freeJob } from "./finish.js";
 import { interruptWorker } from "./leases.js";
@@ -27,7 +28,10 @@ export const queueCommands = [
   ),
   command(method.drainQueue, (s, { name }) => pause(s, name, "", EventType.queueDrained) ?? { status: "draining" }),
   command(method.resumeQueue, (s, { name }) => changeIfExists(s, name, resume) ?? { status: "resumed" }),
-  command(method.clearQueue, (s, { name }) => changeIfExists(s, name, clear) ?? { status: "cleared" }),
+  command(method.clearQueue, (s, { name, includeWorkflows }) => {
+    const queue = existingQueue(s, name);
+    return isRefusal(queue) ? queue : { status: "cleared", kept: queue && clear(s, queue, includeWorkflows) };
+  }),
   command(method.destroyQueue, (s, { name }) => changeIfExists(s, name, destroy) ?? { status: "deleted" }),
 ];
 
@@ -64,19 +68,6 @@ function resume(s: State, queue: Queue): void {
   s.hash.mix(Hashed.paused, queue.serial, 0);
   if (queue.pending > 0) s.wake(queue);
   s.emitQueueEvent(EventType.queueResumed, queue);
-}
-
-/** Deletes the pending and scheduled jobs. It only unlinks their lists, and `sweepGarbage` frees the rows later. */
-function clear(s: State, queue: Queue): void {
-  for (let priority = 0; priority < priorities; priority++) s.garbage.unhook(queue, priority);
-  s.garbage.unhook(queue, List.scheduled);
-  s.garbage.unhook(queue, parkedList);
-  s.garbage.unhook(queue, schedulerList);
-  queue.scheduler?.cleared();
-  queue.epoch++;
-  s.emitQueueEvent(EventType.queueCleared, queue);
-  s.feed?.cleared(queue);
-  s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
 }
 
 /** Deletes a queue with its settings and all its jobs. */

@@ -182,14 +182,7 @@ export const jobVerbs = ["retry", "requeue", "cancel", "hold", "approve", "rejec
 export type JobVerb = (typeof jobVerbs)[number];
 
 /** The commands whose only argument is a queue. */
-export const queueVerbs = [
-  "pauseQueue",
-  "resumeQueue",
-  "drainQueue",
-  "clearQueue",
-  "destroyQueue",
-  "removeThrottle",
-] as const;
+export const queueVerbs = ["pauseQueue", "resumeQueue", "drainQueue", "destroyQueue", "removeThrottle"] as const;
 export type QueueVerb = (typeof queueVerbs)[number];
 
 /** The run times that the leader has computed for a schedule. See `ScheduleSlots` in log.proto. */
@@ -310,6 +303,7 @@ type HandWrittenCommand =
   /** Starts a background task. `blocks` has the selected jobs in the order of their creation. */
   | { verb: "bulkStart"; action: BulkCommand["action"]; queue: string; priority: string; blocks: string[][] }
   | { verb: QueueVerb; name: string }
+  | { verb: "clearQueue"; name: string; includeWorkflows?: boolean }
   | {
       verb: "putSchedule";
       name: string;

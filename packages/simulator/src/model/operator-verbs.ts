@@ -16,6 +16,7 @@ import { ended, revived } from "./workflows.js";
 export const operatorCommands: Handlers = {
   ...Object.fromEntries(jobVerbs.map((verb) => [verb, jobVerb])),
   ...Object.fromEntries(queueVerbs.map((verb) => [verb, queueVerb])),
+  clearQueue,
   move,
   changePriority,
   setConcurrency,
@@ -138,6 +139,7 @@ function runAgain(state: State, job: Job): void {
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
   job.expiryOver = false;
   job.expireMs = job.expireAfterMs === undefined ? undefined : state.nowMs + job.expireAfterMs;
+  job.inStartedWorkflow = job.steps.length > 0;
   state.makePending(job);
   restoreHolds(state, job);
 }
@@ -200,10 +202,6 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
     state.queue(name).paused = true;
     return "draining";
   },
-  clearQueue(state, name) {
-    for (const job of state.jobsOf(name, "pending", "scheduled")) state.remove(job, true);
-    return "cleared";
-  },
   destroyQueue(state, name) {
     const queue = state.queues.get(name);
     if (queue && groupRecords(state, queue).length > 0) state.groupsDestroyedMs ??= state.nowMs;
@@ -218,6 +216,14 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
     return "ok";
   },
 };
+
+function clearQueue(state: State, { name, includeWorkflows }: CommandOf<"clearQueue">): Outcome {
+  let kept = 0;
+  for (const job of state.jobsOf(name, "pending", "scheduled"))
+    if (job.inStartedWorkflow && !includeWorkflows) kept++;
+    else state.remove(job, true);
+  return { kind: "done", status: "cleared", fields: { kept } };
+}
 
 function setConcurrency(state: State, command: CommandOf<"setConcurrency">): Outcome {
   state.queue(command.name).maxConcurrency = Math.max(0, command.max);

@@ -159,6 +159,8 @@ export interface Job {
   /** The job's steps, in the order of their creation. */
   steps: Step[];
   stepsVersion: number;
+  /** Whether the job has had a step, or was enqueued by one, since it was added or retried. */
+  inStartedWorkflow?: boolean;
   /** Whether the job has ever had a step or a signal. */
   usesSteps?: boolean;
   /** The unread signals, oldest first. */

@@ -125,6 +125,7 @@ function addStep(state: State, job: Job, write: StepWrite): Step {
     made: ++state.made,
   };
   job.steps.push(step);
+  job.inStartedWorkflow = true;
   job.usesSteps = true;
   return step;
 }
@@ -181,6 +182,7 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 
 function startCall(state: State, job: Job, write: StepWrite): void {
   const childJobId = addChild(state, job, write.call!.job).jobId;
+  state.jobs.get(childJobId)!.inStartedWorkflow = true;
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }
 

@@ -29,24 +29,7 @@ export function useQueueActions(onDestroyed?: () => void) {
       />,
     );
 
-  const clear = ({ name, pending, scheduled }: Queue): void => {
-    const jobs = count(pending + scheduled, "job");
-    setDialog(
-      <Dialog
-        title={`Delete the waiting jobs in ${name}`}
-        action={`Delete ${jobs}`}
-        danger
-        call={calls.clear(name)}
-        onAct={() => act(calls.clear(name), { done: `Deleted the waiting jobs in ${name}` })}
-        onClose={close}
-      >
-        <p>
-          This deletes the queue's pending and scheduled jobs ({jobs}). Running jobs are not affected. This cannot be
-          undone.
-        </p>
-      </Dialog>,
-    );
-  };
+  const clear = (queue: Queue): void => setDialog(<ClearDialog queue={queue} onClose={close} />);
   const destroy = ({ name, enqueued }: Queue): void =>
     setDialog(
       <DestroyDialog
@@ -103,4 +86,37 @@ export function useQueueActions(onDestroyed?: () => void) {
     ];
   };
   return { menu, pause, resume, dialog };
+}
+
+function ClearDialog({ queue: { name, pending, scheduled }, onClose }: { queue: Queue; onClose(): void }) {
+  const act = useAct();
+  const [includeWorkflows, setIncludeWorkflows] = useState(false);
+  const call = calls.clear(name, includeWorkflows);
+  const jobs = count(pending + scheduled, "job");
+  const done = ({ kept }: { kept: number }): string =>
+    `Deleted the waiting jobs in ${name}${kept > 0 ? `, and kept ${count(kept, "job")} of started workflows` : ""}`;
+  return (
+    <Dialog
+      title={`Delete the waiting jobs in ${name}`}
+      action={`Delete ${includeWorkflows ? "" : "up to "}${jobs}`}
+      danger
+      call={call}
+      onAct={() => act(call, { done })}
+      onClose={onClose}
+    >
+      <p>
+        This deletes the queue's pending and scheduled jobs ({jobs}), {includeWorkflows ? "including" : "except for"}{" "}
+        those of workflows that have started. Running jobs are not deleted. This cannot be undone.
+      </p>
+      <label className="row">
+        <input
+          type="checkbox"
+          className="check"
+          checked={includeWorkflows}
+          onChange={(event) => setIncludeWorkflows(event.target.checked)}
+        />
+        Also delete started workflows and their child jobs
+      </label>
+    </Dialog>
+  );
 }

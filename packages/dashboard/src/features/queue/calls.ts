@@ -15,7 +15,12 @@ export const pause = (name: string, note = "") =>
 export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("resume", name));
 export const drain = (name: string) =>
   call(method.drainQueue, { name }, corvo("drain", name, ...flag("no-wait", true)));
-export const clear = (name: string) => call(method.clearQueue, { name }, corvo("clear", name, ...flag("y", true)));
+export const clear = (name: string, includeWorkflows = false) =>
+  call(
+    method.clearQueue,
+    { name, includeWorkflows },
+    corvo("clear", name, ...flag("include-workflows", includeWorkflows), ...flag("y", true)),
+  );
 export const destroy = (name: string) =>
   call(method.destroyQueue, { name }, corvo("destroy", name, ...flag("confirm", true)));
 

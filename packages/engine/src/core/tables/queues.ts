@@ -53,8 +53,10 @@ export interface QueueScheduler extends QueueGate {
   entering(row: number, state: number, atFront: boolean): void;
   /** A job that has `schedulerFlag` has left its list. Its row still has its state. */
   left(row: number): void;
-  /** The queue's pending and scheduled jobs were cleared. The hook `jobRemoved` follows for each of them later. */
-  cleared(): void;
+  /** The queue's pending and scheduled jobs were cleared, except for `kept`. The hook `jobRemoved` follows later. */
+  cleared(kept: readonly number[]): void;
+  /** Returns a number that is higher for the later jobs of `schedulerList`. */
+  arrivalOf(row: number): number;
 }
 
 /** The job flag that hands a pending job over to its queue's scheduler. The queue must have one by then. */

@@ -50,7 +50,7 @@ function rebuildSchedulers(flow: FlowState): void {
   const { s, nodes, tickets } = flow;
   for (const queue of s.queues.withGates) {
     const scheduler = schedulerOf(queue);
-    scheduler?.cleared();
+    scheduler?.cleared([]);
     scheduler?.ticketsByState.fill(0);
   }
   for (const ticket of tickets.rows.all()) {

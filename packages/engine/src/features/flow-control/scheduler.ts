@@ -176,8 +176,8 @@ export class Scheduler implements QueueScheduler {
   }
 
   entering(row: number, state: number, atFront: boolean): void {
-    const { flow, queue } = this;
-    const { s, tree, tickets } = flow;
+    const { flow } = this;
+    const { s, tickets } = flow;
     if (!s.jobs.hasFlag(row, schedulerFlag)) return this.plainJobEntering(row, state);
     const ticket = flow.ticketOf(row);
     tickets.state.set(ticket, state);
@@ -185,10 +185,15 @@ export class Scheduler implements QueueScheduler {
     if (state === JobState.active) return this.start(ticket);
     if (state !== JobState.pending) return;
     countPending(flow, ticket, 1);
-    if (s.jobs.waits(row) !== 0) return;
+    if (s.jobs.waits(row) === 0) this.addToTree(row, ticket, atFront ? -++this.arrivals : ++this.arrivals);
+  }
+
+  private addToTree(row: number, ticket: number, arrival: number): void {
+    const { queue } = this;
+    const { s, tree } = this.flow;
     const priority = s.jobs.priority(row);
     if (this.pendingByPriority[priority]++ === 0) this.roots[priority] = tree.addRoot(queue.namespace, queue.number);
-    tree.insert(this.roots[priority], ticket, atFront ? -++this.arrivals : ++this.arrivals);
+    tree.insert(this.roots[priority], ticket, arrival);
   }
 
   private plainJobEntering(row: number, state: number): void {
@@ -232,11 +237,25 @@ export class Scheduler implements QueueScheduler {
     leaveState(flow, ticket);
   }
 
-  /** Abandons the trees, whose nodes disappear as the cleared jobs are freed. */
-  cleared(): void {
+  /** Abandons the trees, whose nodes disappear as the cleared jobs are freed. The kept jobs move to new trees. */
+  cleared(kept: readonly number[]): void {
+    const { flow } = this;
+    const { s, tree, tickets } = flow;
     this.roots.fill(none);
     this.pendingByPriority.fill(0);
     this.ticketsByState[JobState.pending] = this.ticketsByState[JobState.scheduled] = 0;
+    const rows = kept.filter((row) => s.jobs.hasFlag(row, schedulerFlag));
+    for (const row of rows) this.ticketsByState[s.jobs.state(row)]++;
+    const inTree = rows.filter((row) => tickets.node.get(flow.ticketOf(row)) !== none);
+    // The tree only adds jobs at its ends, so they must arrive in their original order.
+    for (const row of inTree.sort((a, b) => Math.abs(this.arrivalOf(a)) - Math.abs(this.arrivalOf(b)))) {
+      tree.remove(flow.ticketOf(row));
+      this.addToTree(row, flow.ticketOf(row), this.arrivalOf(row));
+    }
+  }
+
+  arrivalOf(row: number): number {
+    return this.flow.tickets.arrival.get(this.flow.ticketOf(row));
   }
 }
 

@@ -20,6 +20,7 @@ import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
+import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
@@ -86,6 +87,7 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   step.childSeq = child.seq;
   const childRow = liveJobRow(s, child.seq);
   s.jobs.setFlag(childRow, usesSteps);
+  markStartedWorkflow(s, childRow);
   updateFacts(s, childRow, { parentStep: encodeUtf8(name) });
   inheritance.adopt(childRow);
 }

@@ -14,6 +14,7 @@ import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { limits } from "@corvo/protocol";
 import { fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { keyOf, link, type Run, type Signal, type Step, signalTable, stepTable, unlink } from "./tables.js";
 
 /** Each row that a command changes counts as this many written bytes, so that `writtenBytesMax` limits their number. */
@@ -79,7 +80,7 @@ export function insertStep(run: Run, name: string, bytes: Uint8Array): Step {
   const { s, row, journal } = run;
   const step = stepTable.add(s, journal.namespace, keyOf(run, name), bytes);
   step.jobSeq = s.jobs.seq(row);
-  journal.steps++;
+  if (journal.steps++ === 0) markStartedWorkflow(s, row);
   append(run, step);
   return step;
 }

@@ -1,0 +1,82 @@
+// Clears a queue. Its lists are unlinked as a whole, and `sweepGarbage` frees the rows later. The jobs of started
+// workflows are taken out of the lists first and put back afterwards, so the cost depends on them and not on the backlog.
+
+import { jobFlag, perEngine } from "../core/feature.js";
+import { link, unlink } from "../core/lists.js";
+import { isVisible } from "../core/resolve.js";
+import type { State } from "../core/state.js";
+import { EventType } from "../core/tables/event-types.js";
+import { List, listOf, parkedList, priorities, type Queue, schedulerList } from "../core/tables/queues.js";
+import { Hashed } from "../core/tables/rolling-hash.js";
+
+/** Marks a job that has recorded a step, or that a step has enqueued, until the job finishes. */
+export const inStartedWorkflow = jobFlag(24);
+
+/** Has a bit for each row that may have `inStartedWorkflow`. A freed row keeps its bit until the next clear. */
+const markedRows = perEngine((): number[] => []);
+
+const clearedLists = [...Array(priorities).keys(), List.scheduled, parkedList, schedulerList];
+
+export function markStartedWorkflow(s: State, row: number): void {
+  s.jobs.setFlag(row, inStartedWorkflow);
+  addMarkedRow(markedRows(s), row);
+}
+
+function addMarkedRow(words: number[], row: number): void {
+  while (words.length <= row >>> 5) words.push(0);
+  words[row >>> 5] |= 1 << (row & 31);
+}
+
+function isMarked({ jobs }: State, row: number): boolean {
+  return jobs.state(row) !== 0 && jobs.hasFlag(row, inStartedWorkflow);
+}
+
+export function restoreMarkedRows(s: State): void {
+  for (let row = 0; row < s.jobs.rows; row++) if (isMarked(s, row)) addMarkedRow(markedRows(s), row);
+}
+
+/** Deletes a queue's pending and scheduled jobs, and returns how many of them it has kept. */
+export function clear(s: State, queue: Queue, includeWorkflows: boolean): number {
+  const byList = includeWorkflows ? [] : workflowJobsByList(s, queue);
+  const kept: number[] = [];
+  for (const list of clearedLists) {
+    const rankOf = orderOf(s, queue, list);
+    const rows = byList[list]?.sort((a, b) => rankOf(a) - rankOf(b)) ?? [];
+    for (const row of rows) {
+      s.jobs.touch(row);
+      unlink(s, row, queue, list);
+      kept.push(row);
+    }
+    s.garbage.unhook(queue, list);
+  }
+  queue.epoch++;
+  for (const row of kept) link(s, row, queue, listOf(s.jobs, row, s.jobs.state(row)));
+  queue.scheduler?.cleared(kept);
+  s.emitQueueEvent(EventType.queueCleared, queue);
+  if (kept.length > 0) s.setEventData({ kept: kept.length });
+  s.feed?.cleared(queue);
+  s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
+  if (queue.pending > 0) s.wake(queue);
+  return kept.length;
+}
+
+function workflowJobsByList(s: State, queue: Queue): (number[] | undefined)[] {
+  const { jobs } = s;
+  const words = markedRows(s);
+  const byList: number[][] = [];
+  for (let word = 0; word < words.length; word++)
+    for (let left = words[word]; left !== 0; left &= left - 1) {
+      const lowestBit = left & -left;
+      const row = word * 32 + 31 - Math.clz32(lowestBit);
+      if (!isMarked(s, row)) words[word] &= ~lowestBit;
+      else if (jobs.queue(row) === queue.number && isVisible(s, row))
+        (byList[listOf(jobs, row, jobs.state(row))] ??= []).push(row);
+    }
+  return byList;
+}
+
+/** Returns the sort key of a list's jobs. Jobs that are not in line only need an order that all nodes agree on. */
+function orderOf(s: State, queue: Queue, list: number): (row: number) => number {
+  if (list < priorities) return (row) => s.queuePositions.of(row);
+  return list === schedulerList ? (row) => queue.scheduler!.arrivalOf(row) : (row) => s.jobs.seq(row);
+}
