@@ -212,6 +212,9 @@ type WhoAmIResponse struct {
 	// True if you are an admin of the `default` namespace with access to all queues. Only these admins can act in other
 	// namespaces and change server-wide webhooks, approval policies and budgets.
 	ServerAdmin bool `protobuf:"varint,11,opt,name=server_admin,json=serverAdmin,proto3" json:"server_admin,omitempty"`
+	// An ID for your API key or user. Unlike a name, it never changes, and no other caller can have it. It is not a
+	// secret. You can record it as a job's `creator`.
+	CallerId string `protobuf:"bytes,12,opt,name=caller_id,json=callerId,proto3" json:"caller_id,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -323,6 +326,13 @@ func (x *WhoAmIResponse) GetServerAdmin() bool {
 		return x.ServerAdmin
 	}
 	return false
+}
+
+func (x *WhoAmIResponse) GetCallerId() string {
+	if x != nil {
+		return x.CallerId
+	}
+	return ""
 }
 
 func (x *WhoAmIResponse) GetLogIndex() uint64 {
@@ -3018,7 +3028,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04open\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x04open\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"-\n" +
 	"\rWhoAmIRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf2\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x99\x04\n" +
 	"\x0eWhoAmIResponse\x12$\n" +
 	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x12&\n" +
 	"\n" +
@@ -3035,7 +3045,8 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\fcapabilities\x18\t \x03(\v2\x14.corvo.v1.CapabilityB\x06\x8a\xb5\x18\x02\x18\x01R\fcapabilities\x12%\n" +
 	"\x0eprotected_mode\x18\n" +
 	" \x01(\bR\rprotectedMode\x12!\n" +
-	"\fserver_admin\x18\v \x01(\bR\vserverAdmin\x12$\n" +
+	"\fserver_admin\x18\v \x01(\bR\vserverAdmin\x12%\n" +
+	"\tcaller_id\x18\f \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\bcallerId\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8a\x01\n" +
 	"\n" +
 	"Capability\x12\x1e\n" +

@@ -397,7 +397,7 @@ type PreviewBulkResponse struct {
 	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
 	// When the token expires.
 	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	// The number of matching jobs for each queue and state, largest group first.
+	// The number of matching jobs for each queue, state and reason for waiting, largest group first.
 	Groups []*BulkGroup `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
 	// The IDs of the first few matching jobs.
 	Sample []string `protobuf:"bytes,6,rep,name=sample,proto3" json:"sample,omitempty"`
@@ -486,7 +486,7 @@ func (x *PreviewBulkResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// The matching jobs that share a queue and a state.
+// The matching jobs that share a queue, a state and the reason why they wait.
 type BulkGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue that the jobs are in.
@@ -494,7 +494,11 @@ type BulkGroup struct {
 	// The state that the jobs are in.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The number of jobs in the group.
-	Count         int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Count int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// The kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless they are held.
+	HoldKind string `protobuf:"bytes,4,opt,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
+	// True if the jobs are suspended until a step finishes.
+	Suspended     bool `protobuf:"varint,5,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +552,20 @@ func (x *BulkGroup) GetCount() int64 {
 		return x.Count
 	}
 	return 0
+}
+
+func (x *BulkGroup) GetHoldKind() string {
+	if x != nil {
+		return x.HoldKind
+	}
+	return ""
+}
+
+func (x *BulkGroup) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
 }
 
 // The parameters of `GetBulkTask`.
@@ -1420,11 +1438,13 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"expires_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x123\n" +
 	"\x06groups\x18\x05 \x03(\v2\x13.corvo.v1.BulkGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1e\n" +
 	"\x06sample\x18\x06 \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\x06sample\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"e\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa0\x01\n" +
 	"\tBulkGroup\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +
-	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"J\n" +
+	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\x1b\n" +
+	"\thold_kind\x18\x04 \x01(\tR\bholdKind\x12\x1c\n" +
+	"\tsuspended\x18\x05 \x01(\bR\tsuspended\"J\n" +
 	"\x12GetBulkTaskRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\x02id\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"[\n" +

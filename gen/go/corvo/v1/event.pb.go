@@ -93,7 +93,7 @@ const (
 	EventType_EVENT_TYPE_QUEUE_RESUMED EventType = 29
 	// A queue was paused with `DrainQueue`, so that its running jobs can finish.
 	EventType_EVENT_TYPE_QUEUE_DRAINED EventType = 30
-	// A queue's pending and scheduled jobs were deleted.
+	// A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
 	EventType_EVENT_TYPE_QUEUE_CLEARED EventType = 31
 	// A queue was deleted together with its jobs.
 	EventType_EVENT_TYPE_QUEUE_DELETED EventType = 32

@@ -315,6 +315,8 @@ type Job struct {
 	ScheduleSlotAt *timestamppb.Timestamp `protobuf:"bytes,151,opt,name=schedule_slot_at,json=scheduleSlotAt,proto3" json:"schedule_slot_at,omitempty"`
 	// The URL that receives a POST request when the job is completed, dead or cancelled.
 	CallbackUrl string `protobuf:"bytes,152,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// The `caller_id` of whoever enqueued the job, if they asked Corvo to record it. The server has verified it.
+	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
 	// Links to the files that the job produced. The list is empty until the job has finished.
 	Artifacts []*JobArtifact `protobuf:"bytes,153,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
 	// The job's limits, group and sequence, if it has any.
@@ -661,6 +663,13 @@ func (x *Job) GetScheduleSlotAt() *timestamppb.Timestamp {
 func (x *Job) GetCallbackUrl() string {
 	if x != nil {
 		return x.CallbackUrl
+	}
+	return ""
+}
+
+func (x *Job) GetCreator() string {
+	if x != nil {
+		return x.Creator
 	}
 	return ""
 }
@@ -1556,11 +1565,14 @@ type RejectJobRequest struct {
 	// applies to the first of the job's `holds`.
 	HoldId string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	// Runs the revised job again from this step, by removing the step's record and the records of all steps that followed
-	// it. It requires `revise`. By default, the job keeps its recorded steps, but a new payload or checkpoint always
-	// makes it ask its questions again.
+	// it. It requires `revise`.
 	FromStep string `protobuf:"bytes,126,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
-	FromStart     bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
+	FromStart bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
+	// Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace either of
+	// those for a job with steps, you must set this field, `from_step` or `from_start`. The job then asks its questions
+	// again, whichever you choose. It requires `revise`.
+	KeepSteps     bool `protobuf:"varint,128,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1661,6 +1673,13 @@ func (x *RejectJobRequest) GetFromStep() string {
 func (x *RejectJobRequest) GetFromStart() bool {
 	if x != nil {
 		return x.FromStart
+	}
+	return false
+}
+
+func (x *RejectJobRequest) GetKeepSteps() bool {
+	if x != nil {
+		return x.KeepSteps
 	}
 	return false
 }
@@ -2204,7 +2223,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x80\x11\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x9b\x11\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2260,7 +2279,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\vschedule_id\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\n" +
 	"scheduleId\x12E\n" +
 	"\x10schedule_slot_at\x18\x97\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduleSlotAt\x12\"\n" +
-	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrl\x124\n" +
+	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrl\x12\x19\n" +
+	"\acreator\x18\x91\x01 \x01(\tR\acreator\x124\n" +
 	"\tartifacts\x18\x99\x01 \x03(\v2\x15.corvo.v1.JobArtifactR\tartifacts\x12#\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\x1e\n" +
@@ -2324,7 +2344,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"X\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
-	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\x90\x03\n" +
+	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xb0\x03\n" +
 	"\x10RejectJobRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2338,7 +2358,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tfrom_step\x18~ \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1d\n" +
 	"\n" +
-	"from_start\x18\x7f \x01(\bR\tfromStart:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
+	"from_start\x18\x7f \x01(\bR\tfromStart\x12\x1e\n" +
+	"\n" +
+	"keep_steps\x18\x80\x01 \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"W\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
 	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\"\xa6\x01\n" +
@@ -2381,7 +2403,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x12JOB_STATE_RETRYING\x10\x05\x12\x12\n" +
 	"\x0eJOB_STATE_DEAD\x10\x06\x12\x17\n" +
 	"\x13JOB_STATE_CANCELLED\x10\a\x12\x17\n" +
-	"\x13JOB_STATE_SCHEDULED\x10\b2\xa9\x0e\n" +
+	"\x13JOB_STATE_SCHEDULED\x10\b2\xae\x0e\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
@@ -2405,12 +2427,12 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\aMoveJob\x12\x18.corvo.v1.MoveJobRequest\x1a\x19.corvo.v1.MoveJobResponse\"Y\x92\xb5\x18\x0e2\n" +
 	"MOVE_ERRORP\x01\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04move\x18\x06 \x03\xaa\xb5\x18\n" +
-	"\b\x0f\x12\x04move \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/move\x12\xaa\x01\n" +
+	"\b\x0f\x12\x04move \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/move\x12\xac\x01\n" +
 	"\n" +
-	"RequeueJob\x12\x1b.corvo.v1.RequeueJobRequest\x1a\x1c.corvo.v1.RequeueJobResponse\"a\x92\xb5\x18\x0f2\rREQUEUE_ERROR\xa2\xb5\x18\x11\n" +
-	"\x04jobs\x12\x05write\x18\x06 \x03\xaa\xb5\x18\r\b-\x12\arequeue \x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/jobs/{job_id}/requeue\x12\xcb\x01\n" +
-	"\x11ChangeJobPriority\x12\".corvo.v1.ChangeJobPriorityRequest\x1a#.corvo.v1.ChangeJobPriorityResponse\"m\x92\xb5\x18\x102\x0ePRIORITY_ERROR\xa2\xb5\x18\x13\n" +
-	"\x04jobs\x12\x05write\x18\x06 \x03@\x01\xaa\xb5\x18\x15\b,\x12\x0fchange_priority \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/jobs/{job_id}/priority\x12\x9b\x01\n" +
+	"RequeueJob\x12\x1b.corvo.v1.RequeueJobRequest\x1a\x1c.corvo.v1.RequeueJobResponse\"c\x92\xb5\x18\x0f2\rREQUEUE_ERROR\xa2\xb5\x18\x13\n" +
+	"\x04jobs\x12\arequeue\x18\x06 \x03\xaa\xb5\x18\r\b-\x12\arequeue \x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/jobs/{job_id}/requeue\x12\xce\x01\n" +
+	"\x11ChangeJobPriority\x12\".corvo.v1.ChangeJobPriorityRequest\x1a#.corvo.v1.ChangeJobPriorityResponse\"p\x92\xb5\x18\x102\x0ePRIORITY_ERROR\xa2\xb5\x18\x16\n" +
+	"\x04jobs\x12\bpriority\x18\x06 \x03@\x01\xaa\xb5\x18\x15\b,\x12\x0fchange_priority \x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/jobs/{job_id}/priority\x12\x9b\x01\n" +
 	"\tDeleteJob\x12\x1a.corvo.v1.DeleteJobRequest\x1a\x1b.corvo.v1.DeleteJobResponse\"U\x92\xb5\x18\x0e2\fDELETE_ERROR\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x06delete\x18\x06 \x03\xaa\xb5\x18\f\b\x10\x12\x06delete \x01\x82\xd3\xe4\x93\x02\x17*\x15/api/v1/jobs/{job_id}B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

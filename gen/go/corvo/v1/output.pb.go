@@ -576,8 +576,10 @@ type CreateJobTokenRequest struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
 	TtlMs int64 `protobuf:"varint,2,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// Lets the token read the job's log lines too. By default it reads all other kinds of entries.
+	// Lets the token read the job's log lines too. By default it reads only text, data, progress and the job's end.
 	Logs bool `protobuf:"varint,3,opt,name=logs,proto3" json:"logs,omitempty"`
+	// Lets the token read the job's questions too. They are written for reviewers, so they are left out by default.
+	Questions bool `protobuf:"varint,5,opt,name=questions,proto3" json:"questions,omitempty"`
 	// The names of the signals that the token may send to the job. By default it may send none.
 	Signals []string `protobuf:"bytes,4,rep,name=signals,proto3" json:"signals,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
@@ -634,6 +636,13 @@ func (x *CreateJobTokenRequest) GetTtlMs() int64 {
 func (x *CreateJobTokenRequest) GetLogs() bool {
 	if x != nil {
 		return x.Logs
+	}
+	return false
+}
+
+func (x *CreateJobTokenRequest) GetQuestions() bool {
+	if x != nil {
+		return x.Questions
 	}
 	return false
 }
@@ -751,11 +760,12 @@ const file_corvo_v1_output_proto_rawDesc = "" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x16\n" +
 	"\x06follow\x18\x03 \x01(\bR\x06follow\"E\n" +
 	"\x12ReadOutputResponse\x12/\n" +
-	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xcb\x01\n" +
+	"\aentries\x18\x01 \x03(\v2\x15.corvo.v1.OutputEntryR\aentries\"\xe9\x01\n" +
 	"\x15CreateJobTokenRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x127\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x03B \x8a\xb5\x18\x1c2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\x03ttlR\x05ttlMs\x12\x12\n" +
-	"\x04logs\x18\x03 \x01(\bR\x04logs\x12(\n" +
+	"\x04logs\x18\x03 \x01(\bR\x04logs\x12\x1c\n" +
+	"\tquestions\x18\x05 \x01(\bR\tquestions\x12(\n" +
 	"\asignals\x18\x04 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"h\x10\xa2\x01\x05X\x01`\xff\x01R\asignals\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9f\x01\n" +

@@ -989,9 +989,11 @@ type ClearQueueRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Also deletes the pending and scheduled jobs of workflows that have started, together with their recorded steps.
+	IncludeWorkflows bool `protobuf:"varint,120,opt,name=include_workflows,json=includeWorkflows,proto3" json:"include_workflows,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ClearQueueRequest) Reset() {
@@ -1045,11 +1047,20 @@ func (x *ClearQueueRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *ClearQueueRequest) GetIncludeWorkflows() bool {
+	if x != nil {
+		return x.IncludeWorkflows
+	}
+	return false
+}
+
 // The result of `ClearQueue`.
 type ClearQueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `cleared`.
-	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The number of pending and scheduled jobs that were kept because they belong to workflows that have started.
+	Kept          int32 `protobuf:"varint,100,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1089,6 +1100,13 @@ func (x *ClearQueueResponse) GetStatus() string {
 		return x.Status
 	}
 	return ""
+}
+
+func (x *ClearQueueResponse) GetKept() int32 {
+	if x != nil {
+		return x.Kept
+	}
+	return 0
 }
 
 // The parameters of `DestroyQueue`.
@@ -1769,14 +1787,16 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x12DrainQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x82\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xaf\x01\n" +
 	"\x11ClearQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"4\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12+\n" +
+	"\x11include_workflows\x18x \x01(\bR\x10includeWorkflows\"H\n" +
 	"\x12ClearQueueResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x84\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x12\n" +
+	"\x04kept\x18d \x01(\x05R\x04kept\"\x84\x01\n" +
 	"\x13DestroyQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
@@ -1815,7 +1835,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xeb\r\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xf9\r\n" +
 	"\fQueueService\x12\x82\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"9\xa2\xb5\x18\x14\n" +
@@ -1829,18 +1849,18 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x06queues\x12\x06resume\x18\x06 \x02\xaa\xb5\x18\x02\b\x12\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/queues/{name}/resume\x12\x9d\x01\n" +
 	"\n" +
 	"DrainQueue\x12\x1b.corvo.v1.DrainQueueRequest\x1a\x1c.corvo.v1.DrainQueueResponse\"T\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05drain\x18\x06 \x02\xaa\xb5\x18\x02\b\x13\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/drain\x12\x9d\x01\n" +
+	"\x06queues\x12\x05drain\x18\x06 \x02\xaa\xb5\x18\x02\b\x13\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/drain\x12\x9f\x01\n" +
 	"\n" +
-	"ClearQueue\x12\x1b.corvo.v1.ClearQueueRequest\x1a\x1c.corvo.v1.ClearQueueResponse\"T\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
+	"ClearQueue\x12\x1b.corvo.v1.ClearQueueRequest\x1a\x1c.corvo.v1.ClearQueueResponse\"V\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05clear\x18\x06 \x02\xaa\xb5\x18\x02\b\x14\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/clear\x12\x9b\x01\n" +
 	"\fDestroyQueue\x12\x1d.corvo.v1.DestroyQueueRequest\x1a\x1e.corvo.v1.DestroyQueueResponse\"L\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x15\x82\xd3\xe4\x93\x02\x17*\x15/api/v1/queues/{name}\x12\xaf\x01\n" +
-	"\x0eSetConcurrency\x12\x1f.corvo.v1.SetConcurrencyRequest\x1a .corvo.v1.SetConcurrencyResponse\"Z\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05write\x18\x06 \x02\xaa\xb5\x18\x02\b\x16\x82\xd3\xe4\x93\x02&:\x01*\"!/api/v1/queues/{name}/concurrency\x12\xa6\x01\n" +
-	"\rSetDepthLimit\x12\x1e.corvo.v1.SetDepthLimitRequest\x1a\x1f.corvo.v1.SetDepthLimitResponse\"T\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05write\x18\x06 \x02\xaa\xb5\x18\x02\b'\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/depth\x12\xa3\x01\n" +
-	"\vSetThrottle\x12\x1c.corvo.v1.SetThrottleRequest\x1a\x1d.corvo.v1.SetThrottleResponse\"W\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
-	"\x06queues\x12\x05write\x18\x06 \x02\xaa\xb5\x18\x02\b\x17\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/queues/{name}/throttle\x12\xaa\x01\n" +
+	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x15\x82\xd3\xe4\x93\x02\x17*\x15/api/v1/queues/{name}\x12\xb3\x01\n" +
+	"\x0eSetConcurrency\x12\x1f.corvo.v1.SetConcurrencyRequest\x1a .corvo.v1.SetConcurrencyResponse\"^\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
+	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b\x16\x82\xd3\xe4\x93\x02&:\x01*\"!/api/v1/queues/{name}/concurrency\x12\xaa\x01\n" +
+	"\rSetDepthLimit\x12\x1e.corvo.v1.SetDepthLimitRequest\x1a\x1f.corvo.v1.SetDepthLimitResponse\"X\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
+	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b'\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/depth\x12\xa7\x01\n" +
+	"\vSetThrottle\x12\x1c.corvo.v1.SetThrottleRequest\x1a\x1d.corvo.v1.SetThrottleResponse\"[\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x17\n" +
+	"\x06queues\x12\tconfigure\x18\x06 \x02\xaa\xb5\x18\x02\b\x17\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/api/v1/queues/{name}/throttle\x12\xaa\x01\n" +
 	"\x0eRemoveThrottle\x12\x1f.corvo.v1.RemoveThrottleRequest\x1a .corvo.v1.RemoveThrottleResponse\"U\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\x18\x82\xd3\xe4\x93\x02 *\x1e/api/v1/queues/{name}/throttleB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

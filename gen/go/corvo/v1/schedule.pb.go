@@ -392,13 +392,16 @@ type DeclareSchedulesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the schedule set, which is usually the name of your application.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// All schedules in the set, each with a different name. An empty list deletes the set's schedules. An existing
-	// schedule with one of these names joins the set, but the request fails if that schedule belongs to another set. The
-	// individual schedules cannot have `request_id` or `validate_only`. A REST request must contain this field.
+	// All schedules in the set, each with a different name. An empty list deletes the set's schedules. The request
+	// fails if a schedule with one of these names exists outside the set, but see `take_over`. The individual schedules
+	// cannot have `request_id` or `validate_only`. A REST request must contain this field.
 	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
 	// that declares the set only once.
 	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
+	// Moves existing schedules with the listed names into the set, unless they belong to another set. The set can then
+	// change and delete them, so you also need the permission `schedules:write`.
+	TakeOver bool `protobuf:"varint,4,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
 	// A hash that identifies this version of the set. The server sets this field and ignores any value that you send.
 	Version string `protobuf:"bytes,108,opt,name=version,proto3" json:"version,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
@@ -458,6 +461,13 @@ func (x *DeclareSchedulesRequest) GetSchedules() []*PutScheduleRequest {
 func (x *DeclareSchedulesRequest) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *DeclareSchedulesRequest) GetTakeOver() bool {
+	if x != nil {
+		return x.TakeOver
 	}
 	return false
 }
@@ -1777,12 +1787,13 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x04name\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\"\n" +
 	"\breplaced\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\breplaced\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x88\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa5\x02\n" +
 	"\x17DeclareSchedulesRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12F\n" +
 	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\n" +
 	"\x8a\xb5\x18\x06h\xc8\x01\xf0\x01\x01R\tschedules\x12\x14\n" +
-	"\x05force\x18\x03 \x01(\bR\x05force\x12 \n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\x12\x1b\n" +
+	"\ttake_over\x18\x04 \x01(\bR\btakeOver\x12 \n" +
 	"\aversion\x18l \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\aversion\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
@@ -1890,12 +1901,12 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x1bCATCH_UP_POLICY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_LAST\x10\x01\x12\x18\n" +
 	"\x14CATCH_UP_POLICY_NONE\x10\x02\x12\x17\n" +
-	"\x13CATCH_UP_POLICY_ALL\x10\x032\xd8\x0e\n" +
+	"\x13CATCH_UP_POLICY_ALL\x10\x032\xda\x0e\n" +
 	"\x0fScheduleService\x12\xce\x01\n" +
 	"\vPutSchedule\x12\x1c.corvo.v1.PutScheduleRequest\x1a\x1d.corvo.v1.PutScheduleResponse\"\x81\x01\x92\xb5\x18 \b\xc9\x01\x12\breplaced\x18\xc8\x012\x0eSCHEDULE_ERROR\xa2\xb5\x18\x18\n" +
-	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b\"\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xbc\x01\n" +
-	"\x10DeclareSchedules\x12!.corvo.v1.DeclareSchedulesRequest\x1a\".corvo.v1.DeclareSchedulesResponse\"a\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1c\n" +
-	"\rschedule-sets\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b[\x82\xd3\xe4\x93\x02!:\x01*\x1a\x1c/api/v1/schedule-sets/{name}\x12\xbb\x01\n" +
+	"\tschedules\x12\x05write\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b\"\x82\xd3\xe4\x93\x025:\x01*Z\x1d:\x01*\x1a\x18/api/v1/schedules/{name}\"\x11/api/v1/schedules\x12\xbe\x01\n" +
+	"\x10DeclareSchedules\x12!.corvo.v1.DeclareSchedulesRequest\x1a\".corvo.v1.DeclareSchedulesResponse\"c\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1e\n" +
+	"\rschedule-sets\x12\adeclare\x18\x06 \x02@\x01\xaa\xb5\x18\x02\b[\x82\xd3\xe4\x93\x02!:\x01*\x1a\x1c/api/v1/schedule-sets/{name}\x12\xbb\x01\n" +
 	"\x11DeleteScheduleSet\x12\".corvo.v1.DeleteScheduleSetRequest\x1a#.corvo.v1.DeleteScheduleSetResponse\"]\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x1b\n" +
 	"\rschedule-sets\x12\x06delete\x18\x06 \x02\xaa\xb5\x18\x02\b\\\x82\xd3\xe4\x93\x02\x1e*\x1c/api/v1/schedule-sets/{name}\x12\x9d\x01\n" +
 	"\rListSchedules\x12\x1e.corvo.v1.ListSchedulesRequest\x1a\x1f.corvo.v1.ListSchedulesResponse\"K\x92\xb5\x18\x102\x0eSCHEDULE_ERROR\xa2\xb5\x18\x17\n" +

@@ -102,7 +102,12 @@ type SearchFilter struct {
 	LimitName string `protobuf:"bytes,105,opt,name=limit_name,json=limitName,proto3" json:"limit_name,omitempty"`
 	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
 	// matches jobs that use the limit without a key.
-	LimitKey      *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
+	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
+	// Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`. A bulk
+	// approval or rejection decides a job's first hold, so it considers only that one.
+	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
+	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
+	Suspended     *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -368,6 +373,20 @@ func (x *SearchFilter) GetLimitKey() string {
 	return ""
 }
 
+func (x *SearchFilter) GetHoldKind() []string {
+	if x != nil {
+		return x.HoldKind
+	}
+	return nil
+}
+
+func (x *SearchFilter) GetSuspended() bool {
+	if x != nil && x.Suspended != nil {
+		return *x.Suspended
+	}
+	return false
+}
+
 // The conditions, sort order and page of a job search. A job must meet all of the conditions that you set.
 type SearchJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -444,6 +463,10 @@ type SearchJobsRequest struct {
 	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
 	// matches jobs that use the limit without a key.
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
+	// Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`.
+	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
+	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
+	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
 	// The field to sort by: `created_at` (the default), `priority`, `started_at`, `completed_at` or `attempt`. Jobs with
 	// equal values are sorted by age.
 	Sort string `protobuf:"bytes,50,opt,name=sort,proto3" json:"sort,omitempty"`
@@ -730,6 +753,20 @@ func (x *SearchJobsRequest) GetLimitKey() string {
 	return ""
 }
 
+func (x *SearchJobsRequest) GetHoldKind() []string {
+	if x != nil {
+		return x.HoldKind
+	}
+	return nil
+}
+
+func (x *SearchJobsRequest) GetSuspended() bool {
+	if x != nil && x.Suspended != nil {
+		return *x.Suspended
+	}
+	return false
+}
+
 func (x *SearchJobsRequest) GetSort() string {
 	if x != nil {
 		return x.Sort
@@ -952,7 +989,9 @@ type JobSummary struct {
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
 	// Why the job is held, newest first, except that a question comes last. It is empty unless the job is held.
-	Holds         []*Hold `protobuf:"bytes,109,rep,name=holds,proto3" json:"holds,omitempty"`
+	Holds []*Hold `protobuf:"bytes,109,rep,name=holds,proto3" json:"holds,omitempty"`
+	// True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
+	Suspended     bool `protobuf:"varint,110,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1188,6 +1227,13 @@ func (x *JobSummary) GetHolds() []*Hold {
 		return x.Holds
 	}
 	return nil
+}
+
+func (x *JobSummary) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
 }
 
 // The parameters of `SearchFulltext`.
@@ -1534,8 +1580,9 @@ type CountJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Selects the jobs to count. By default all jobs are counted.
 	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
-	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`, `tags.KEY`
-	// or `payload.PATH`. Each field is counted separately. If you omit this list, you get only the total.
+	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
+	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts once for
+	// each kind of hold that it has. If you omit this list, you get only the total.
 	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
 	// Counts only the field values that start with this text, which is useful for autocomplete.
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
@@ -1755,7 +1802,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd3\f\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xed\x0e\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1797,14 +1844,21 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bsequence\x18h \x01(\tR\bsequence\x12\x1d\n" +
 	"\n" +
 	"limit_name\x18i \x01(\tR\tlimitName\x12 \n" +
-	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x1a7\n" +
+	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe6\x01\n" +
+	"\thold_kind\x18k \x03(\tB\xc8\x01\x8a\xb5\x18\xc3\x01hd\xa2\x01\xbd\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
+	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
+	"descendant\x8a\x01\n" +
+	"repetitionR\bholdKind\x12!\n" +
+	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\xd9\x0e\n" +
+	"_limit_keyB\f\n" +
+	"\n" +
+	"_suspended\"\xf3\x10\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1846,7 +1900,12 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\bsequence\x18h \x01(\tR\bsequence\x12\x1d\n" +
 	"\n" +
 	"limit_name\x18i \x01(\tR\tlimitName\x12 \n" +
-	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12N\n" +
+	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe6\x01\n" +
+	"\thold_kind\x18k \x03(\tB\xc8\x01\x8a\xb5\x18\xc3\x01hd\xa2\x01\xbd\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
+	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
+	"descendant\x8a\x01\n" +
+	"repetitionR\bholdKind\x12!\n" +
+	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12N\n" +
 	"\x04sort\x182 \x01(\tB:\x8a\xb5\x186\xb2\x023created_at priority started_at completed_at attemptR\x04sort\x12%\n" +
 	"\x05order\x183 \x01(\tB\x0f\x8a\xb5\x18\v\xb2\x02\basc descR\x05order\x12\x14\n" +
 	"\x05limit\x184 \x01(\x05R\x05limit\x12\x16\n" +
@@ -1860,7 +1919,9 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_key\"\xaa\x02\n" +
+	"_limit_keyB\f\n" +
+	"\n" +
+	"_suspended\"\xaa\x02\n" +
 	"\x12SearchJobsResponse\x120\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x16\n" +
@@ -1871,7 +1932,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"durationMs\x12$\n" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc6\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xe4\t\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -1911,7 +1972,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x03why\x18j \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12*\n" +
 	"\x05agent\x18k \x01(\v2\x14.corvo.v1.AgentStateR\x05agent\x12\"\n" +
 	"\x04flow\x18l \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12$\n" +
-	"\x05holds\x18m \x03(\v2\x0e.corvo.v1.HoldR\x05holdsB\r\n" +
+	"\x05holds\x18m \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1c\n" +
+	"\tsuspended\x18n \x01(\bR\tsuspendedB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +

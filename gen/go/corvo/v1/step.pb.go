@@ -1408,6 +1408,8 @@ type SignalJobRequest struct {
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// The value that the waiting step receives, as JSON. It has the same size limit as a payload. The default is `true`.
 	ValueJson string `protobuf:"bytes,5,opt,name=value_json,json=valueJson,proto3" json:"value_json,omitempty"`
+	// Applies the lower limits of job tokens. The server sets this field if the caller has a job token.
+	FromToken bool `protobuf:"varint,6,opt,name=from_token,json=fromToken,proto3" json:"from_token,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -1481,6 +1483,13 @@ func (x *SignalJobRequest) GetValueJson() string {
 		return x.ValueJson
 	}
 	return ""
+}
+
+func (x *SignalJobRequest) GetFromToken() bool {
+	if x != nil {
+		return x.FromToken
+	}
+	return false
 }
 
 func (x *SignalJobRequest) GetRequestId() string {
@@ -1662,7 +1671,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12=\n" +
 	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x89\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xb0\x02\n" +
 	"\x10SignalJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\x05queue\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x05queue\x12&\n" +
@@ -1670,7 +1679,9 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"unique_key\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tuniqueKey\x12\x1d\n" +
 	"\x04name\x18\x04 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12*\n" +
 	"\n" +
-	"value_json\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\tvalueJson\x12&\n" +
+	"value_json\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\tvalueJson\x12%\n" +
+	"\n" +
+	"from_token\x18\x06 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\tfromToken\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"F\n" +

@@ -831,14 +831,14 @@ const file_corvo_v1_subscription_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"V\n" +
 	"\x1aDeleteSubscriptionResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x18\n" +
-	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id2\xf1\x05\n" +
+	"\x02id\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id2\xf9\x05\n" +
 	"\x13SubscriptionService\x12\x9b\x01\n" +
 	"\x11ListSubscriptions\x12\".corvo.v1.ListSubscriptionsRequest\x1a#.corvo.v1.ListSubscriptionsResponse\"=\xa2\xb5\x18\x19\n" +
-	"\rsubscriptions\x12\x04read\x18\x03 \x06\x82\xd3\xe4\x93\x02\x17\x12\x15/api/v1/subscriptions\x90\x02\x01\x12\xba\x01\n" +
-	"\x12CreateSubscription\x12#.corvo.v1.CreateSubscriptionRequest\x1a$.corvo.v1.CreateSubscriptionResponse\"Y\x92\xb5\x18\x17\b\xc9\x012\x12SUBSCRIPTION_ERROR\xa2\xb5\x18\x1a\n" +
-	"\rsubscriptions\x12\x05write\x18\x05 \x06\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/subscriptions\x12\xc1\x01\n" +
-	"\x11RenewSubscription\x12\".corvo.v1.RenewSubscriptionRequest\x1a#.corvo.v1.RenewSubscriptionResponse\"c\x92\xb5\x18\x162\x12SUBSCRIPTION_ERROR@\x01\xa2\xb5\x18\x1a\n" +
-	"\rsubscriptions\x12\x05write\x18\x05 \x06\x82\xd3\xe4\x93\x02%:\x01*\" /api/v1/subscriptions/{id}/renew\x12\xba\x01\n" +
+	"\rsubscriptions\x12\x04read\x18\x03 \x06\x82\xd3\xe4\x93\x02\x17\x12\x15/api/v1/subscriptions\x90\x02\x01\x12\xbe\x01\n" +
+	"\x12CreateSubscription\x12#.corvo.v1.CreateSubscriptionRequest\x1a$.corvo.v1.CreateSubscriptionResponse\"]\x92\xb5\x18\x17\b\xc9\x012\x12SUBSCRIPTION_ERROR\xa2\xb5\x18\x1e\n" +
+	"\rsubscriptions\x12\tsubscribe\x18\x05 \x06\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/subscriptions\x12\xc5\x01\n" +
+	"\x11RenewSubscription\x12\".corvo.v1.RenewSubscriptionRequest\x1a#.corvo.v1.RenewSubscriptionResponse\"g\x92\xb5\x18\x162\x12SUBSCRIPTION_ERROR@\x01\xa2\xb5\x18\x1e\n" +
+	"\rsubscriptions\x12\tsubscribe\x18\x05 \x06\x82\xd3\xe4\x93\x02%:\x01*\" /api/v1/subscriptions/{id}/renew\x12\xba\x01\n" +
 	"\x12DeleteSubscription\x12#.corvo.v1.DeleteSubscriptionRequest\x1a$.corvo.v1.DeleteSubscriptionResponse\"Y\x92\xb5\x18\x142\x12SUBSCRIPTION_ERROR\xa2\xb5\x18\x1b\n" +
 	"\rsubscriptions\x12\x06delete\x18\x06 \x06\x82\xd3\xe4\x93\x02\x1c*\x1a/api/v1/subscriptions/{id}B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 

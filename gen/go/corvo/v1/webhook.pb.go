@@ -31,7 +31,7 @@ type Webhook struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The URL that receives the events.
+	// The URL that receives the events. It is empty for the built-in webhook that sends the callbacks of jobs.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// The event types that the webhook receives, such as `completed` or `dead`. `*` means all types.
 	Events []string `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
@@ -1158,6 +1158,229 @@ func (x *TestWebhookResponse) GetEventId() string {
 	return ""
 }
 
+// The parameters of `RevealCallbackSecret`.
+type RevealCallbackSecretRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The secret to store if the namespace has none yet. The server sets this field and ignores any value that you send.
+	InitialSecret string `protobuf:"bytes,1,opt,name=initial_secret,json=initialSecret,proto3" json:"initial_secret,omitempty"`
+	// This field has no effect, because the request is always safe to retry.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevealCallbackSecretRequest) Reset() {
+	*x = RevealCallbackSecretRequest{}
+	mi := &file_corvo_v1_webhook_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevealCallbackSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevealCallbackSecretRequest) ProtoMessage() {}
+
+func (x *RevealCallbackSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_webhook_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevealCallbackSecretRequest.ProtoReflect.Descriptor instead.
+func (*RevealCallbackSecretRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_webhook_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RevealCallbackSecretRequest) GetInitialSecret() string {
+	if x != nil {
+		return x.InitialSecret
+	}
+	return ""
+}
+
+func (x *RevealCallbackSecretRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *RevealCallbackSecretRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `RevealCallbackSecret`.
+type RevealCallbackSecretResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The secret. Verify a callback with it as you would verify a webhook's delivery.
+	Secret        string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevealCallbackSecretResponse) Reset() {
+	*x = RevealCallbackSecretResponse{}
+	mi := &file_corvo_v1_webhook_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevealCallbackSecretResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevealCallbackSecretResponse) ProtoMessage() {}
+
+func (x *RevealCallbackSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_webhook_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevealCallbackSecretResponse.ProtoReflect.Descriptor instead.
+func (*RevealCallbackSecretResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_webhook_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RevealCallbackSecretResponse) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+// The parameters of `SetCallbackSecret`.
+type SetCallbackSecretRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new secret. Use `whsec_` followed by at least 24 random bytes in base64.
+	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
+	// get the original response and the request is not executed again.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Checks the request without executing it. You get the error that the real request would return, or an empty response
+	// if it would succeed.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCallbackSecretRequest) Reset() {
+	*x = SetCallbackSecretRequest{}
+	mi := &file_corvo_v1_webhook_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCallbackSecretRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCallbackSecretRequest) ProtoMessage() {}
+
+func (x *SetCallbackSecretRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_webhook_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCallbackSecretRequest.ProtoReflect.Descriptor instead.
+func (*SetCallbackSecretRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_webhook_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SetCallbackSecretRequest) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *SetCallbackSecretRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *SetCallbackSecretRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// The result of `SetCallbackSecret`.
+type SetCallbackSecretResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// This field is always `ok`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCallbackSecretResponse) Reset() {
+	*x = SetCallbackSecretResponse{}
+	mi := &file_corvo_v1_webhook_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCallbackSecretResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCallbackSecretResponse) ProtoMessage() {}
+
+func (x *SetCallbackSecretResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_webhook_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCallbackSecretResponse.ProtoReflect.Descriptor instead.
+func (*SetCallbackSecretResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_webhook_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *SetCallbackSecretResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
 var File_corvo_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_webhook_proto_rawDesc = "" +
@@ -1214,7 +1437,7 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\x06secret\x18\x03 \x01(\tR\x06secret:\x06\x9a\xb5\x18\x02\b\x01\"\x88\x01\n" +
 	"\x14DeleteWebhookRequest\x12\x1a\n" +
 	"\x02id\x18\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06@\x04X\x01`@R\x02id\x12&\n" +
+	"\x8a\xb5\x18\x06@\x04X\x01`PR\x02id\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
@@ -1247,7 +1470,7 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xbb\x01\n" +
 	"\x17RedeliverWebhookRequest\x12\x1a\n" +
 	"\x02id\x18\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06@\x04X\x01`@R\x02id\x12.\n" +
+	"\x8a\xb5\x18\x06@\x04X\x01`PR\x02id\x12.\n" +
 	"\tevent_ids\x18\x02 \x03(\tB\x11\x8a\xb5\x18\rh\xe8\a\xa2\x01\x04X\x01`@\xe8\x01\x01R\beventIds\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
@@ -1257,13 +1480,27 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\vredelivered\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\vredelivered\"\x86\x01\n" +
 	"\x12TestWebhookRequest\x12\x1a\n" +
 	"\x02id\x18\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06@\x04X\x01`@R\x02id\x12&\n" +
+	"\x8a\xb5\x18\x06@\x04X\x01`PR\x02id\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"X\n" +
 	"\x13TestWebhookResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12!\n" +
-	"\bevent_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aeventId2\xf9\a\n" +
+	"\bevent_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aeventId\"\x9a\x01\n" +
+	"\x1bRevealCallbackSecretRequest\x12-\n" +
+	"\x0einitial_secret\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\rinitialSecret\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\">\n" +
+	"\x1cRevealCallbackSecretResponse\x12\x1e\n" +
+	"\x06secret\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06secret\"\x8b\x01\n" +
+	"\x18SetCallbackSecretRequest\x12!\n" +
+	"\x06secret\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\x80\x02R\x06secret\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\";\n" +
+	"\x19SetCallbackSecretResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\x8b\v\n" +
 	"\x0eWebhookService\x12\x8c\x01\n" +
 	"\fListWebhooks\x12\x1d.corvo.v1.ListWebhooksRequest\x1a\x1e.corvo.v1.ListWebhooksResponse\"=\xa2\xb5\x18\x14\n" +
 	"\bwebhooks\x12\x04read\x18\x03 \x06\x82\xd3\xe4\x93\x02\x1cb\bwebhooks\x12\x10/api/v1/webhooks\x90\x02\x01\x12\x9a\x01\n" +
@@ -1277,7 +1514,11 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\x10RedeliverWebhook\x12!.corvo.v1.RedeliverWebhookRequest\x1a\".corvo.v1.RedeliverWebhookResponse\"`\x92\xb5\x18\x132\rWEBHOOK_ERROR@\x01H\x01\xa2\xb5\x18\x15\n" +
 	"\bwebhooks\x12\x05write\x18\x06 \x06\xaa\xb5\x18\x02\b1\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/api/v1/webhooks/{id}/redeliver\x12\xa5\x01\n" +
 	"\vTestWebhook\x12\x1c.corvo.v1.TestWebhookRequest\x1a\x1d.corvo.v1.TestWebhookResponse\"Y\x92\xb5\x18\x112\rWEBHOOK_ERRORH\x01\xa2\xb5\x18\x15\n" +
-	"\bwebhooks\x12\x05write\x18\x06 \x06\xaa\xb5\x18\x02\b2\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/webhooks/{id}/testB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\bwebhooks\x12\x05write\x18\x06 \x06\xaa\xb5\x18\x02\b2\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/webhooks/{id}/test\x12\xcd\x01\n" +
+	"\x14RevealCallbackSecret\x12%.corvo.v1.RevealCallbackSecretRequest\x1a&.corvo.v1.RevealCallbackSecretResponse\"f\x92\xb5\x18\x112\rWEBHOOK_ERROR@\x01\xa2\xb5\x18\x15\n" +
+	"\bwebhooks\x12\x05write\x18\x06 \x06\xaa\xb5\x18\x02\bt\x82\xd3\xe4\x93\x02,:\x01*\"'/api/v1/webhooks/callback-secret/reveal\x12\xbf\x01\n" +
+	"\x11SetCallbackSecret\x12\".corvo.v1.SetCallbackSecretRequest\x1a#.corvo.v1.SetCallbackSecretResponse\"a\x92\xb5\x18\x0f2\rWEBHOOK_ERROR\xa2\xb5\x18\x15\n" +
+	"\bwebhooks\x12\x05write\x18\x06 \x06\xaa\xb5\x18\x02\bu\x82\xd3\xe4\x93\x02):\x01*\"$/api/v1/webhooks/callback-secret/setB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_webhook_proto_rawDescOnce sync.Once
@@ -1291,7 +1532,7 @@ func file_corvo_v1_webhook_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_webhook_proto_rawDescData
 }
 
-var file_corvo_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_corvo_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_corvo_v1_webhook_proto_goTypes = []any{
 	(*Webhook)(nil),                       // 0: corvo.v1.Webhook
 	(*ListWebhooksRequest)(nil),           // 1: corvo.v1.ListWebhooksRequest
@@ -1307,14 +1548,18 @@ var file_corvo_v1_webhook_proto_goTypes = []any{
 	(*RedeliverWebhookResponse)(nil),      // 11: corvo.v1.RedeliverWebhookResponse
 	(*TestWebhookRequest)(nil),            // 12: corvo.v1.TestWebhookRequest
 	(*TestWebhookResponse)(nil),           // 13: corvo.v1.TestWebhookResponse
-	(*timestamppb.Timestamp)(nil),         // 14: google.protobuf.Timestamp
+	(*RevealCallbackSecretRequest)(nil),   // 14: corvo.v1.RevealCallbackSecretRequest
+	(*RevealCallbackSecretResponse)(nil),  // 15: corvo.v1.RevealCallbackSecretResponse
+	(*SetCallbackSecretRequest)(nil),      // 16: corvo.v1.SetCallbackSecretRequest
+	(*SetCallbackSecretResponse)(nil),     // 17: corvo.v1.SetCallbackSecretResponse
+	(*timestamppb.Timestamp)(nil),         // 18: google.protobuf.Timestamp
 }
 var file_corvo_v1_webhook_proto_depIdxs = []int32{
-	14, // 0: corvo.v1.Webhook.created_at:type_name -> google.protobuf.Timestamp
-	14, // 1: corvo.v1.Webhook.last_delivery_at:type_name -> google.protobuf.Timestamp
+	18, // 0: corvo.v1.Webhook.created_at:type_name -> google.protobuf.Timestamp
+	18, // 1: corvo.v1.Webhook.last_delivery_at:type_name -> google.protobuf.Timestamp
 	0,  // 2: corvo.v1.ListWebhooksResponse.webhooks:type_name -> corvo.v1.Webhook
-	14, // 3: corvo.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
-	14, // 4: corvo.v1.WebhookDelivery.dead_at:type_name -> google.protobuf.Timestamp
+	18, // 3: corvo.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
+	18, // 4: corvo.v1.WebhookDelivery.dead_at:type_name -> google.protobuf.Timestamp
 	8,  // 5: corvo.v1.ListWebhookDeliveriesResponse.deliveries:type_name -> corvo.v1.WebhookDelivery
 	1,  // 6: corvo.v1.WebhookService.ListWebhooks:input_type -> corvo.v1.ListWebhooksRequest
 	3,  // 7: corvo.v1.WebhookService.SetWebhook:input_type -> corvo.v1.SetWebhookRequest
@@ -1322,14 +1567,18 @@ var file_corvo_v1_webhook_proto_depIdxs = []int32{
 	7,  // 9: corvo.v1.WebhookService.ListWebhookDeliveries:input_type -> corvo.v1.ListWebhookDeliveriesRequest
 	10, // 10: corvo.v1.WebhookService.RedeliverWebhook:input_type -> corvo.v1.RedeliverWebhookRequest
 	12, // 11: corvo.v1.WebhookService.TestWebhook:input_type -> corvo.v1.TestWebhookRequest
-	2,  // 12: corvo.v1.WebhookService.ListWebhooks:output_type -> corvo.v1.ListWebhooksResponse
-	4,  // 13: corvo.v1.WebhookService.SetWebhook:output_type -> corvo.v1.SetWebhookResponse
-	6,  // 14: corvo.v1.WebhookService.DeleteWebhook:output_type -> corvo.v1.DeleteWebhookResponse
-	9,  // 15: corvo.v1.WebhookService.ListWebhookDeliveries:output_type -> corvo.v1.ListWebhookDeliveriesResponse
-	11, // 16: corvo.v1.WebhookService.RedeliverWebhook:output_type -> corvo.v1.RedeliverWebhookResponse
-	13, // 17: corvo.v1.WebhookService.TestWebhook:output_type -> corvo.v1.TestWebhookResponse
-	12, // [12:18] is the sub-list for method output_type
-	6,  // [6:12] is the sub-list for method input_type
+	14, // 12: corvo.v1.WebhookService.RevealCallbackSecret:input_type -> corvo.v1.RevealCallbackSecretRequest
+	16, // 13: corvo.v1.WebhookService.SetCallbackSecret:input_type -> corvo.v1.SetCallbackSecretRequest
+	2,  // 14: corvo.v1.WebhookService.ListWebhooks:output_type -> corvo.v1.ListWebhooksResponse
+	4,  // 15: corvo.v1.WebhookService.SetWebhook:output_type -> corvo.v1.SetWebhookResponse
+	6,  // 16: corvo.v1.WebhookService.DeleteWebhook:output_type -> corvo.v1.DeleteWebhookResponse
+	9,  // 17: corvo.v1.WebhookService.ListWebhookDeliveries:output_type -> corvo.v1.ListWebhookDeliveriesResponse
+	11, // 18: corvo.v1.WebhookService.RedeliverWebhook:output_type -> corvo.v1.RedeliverWebhookResponse
+	13, // 19: corvo.v1.WebhookService.TestWebhook:output_type -> corvo.v1.TestWebhookResponse
+	15, // 20: corvo.v1.WebhookService.RevealCallbackSecret:output_type -> corvo.v1.RevealCallbackSecretResponse
+	17, // 21: corvo.v1.WebhookService.SetCallbackSecret:output_type -> corvo.v1.SetCallbackSecretResponse
+	14, // [14:22] is the sub-list for method output_type
+	6,  // [6:14] is the sub-list for method input_type
 	6,  // [6:6] is the sub-list for extension type_name
 	6,  // [6:6] is the sub-list for extension extendee
 	0,  // [0:6] is the sub-list for field type_name
@@ -1347,7 +1596,7 @@ func file_corvo_v1_webhook_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_webhook_proto_rawDesc), len(file_corvo_v1_webhook_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -745,9 +745,12 @@ type EnqueueRequest struct {
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
 	//
-	// Corvo sends the request through a built-in webhook named `callbacks` (`callbacks-<namespace>` outside the `default`
-	// namespace). That webhook's secret signs the request, and its retry limit applies, which is 5 attempts by default.
+	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
+	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
 	// Records a job that has already finished in another system, for example when you migrate its history. No worker
 	// receives the job, and `callback_url` is not called. You cannot combine this field with `agent`, `chain`,
 	// `depends_on`, `batch_id`, `unique_key`, `scheduled_at` or `delay_ms`.
@@ -1029,6 +1032,13 @@ func (x *EnqueueRequest) GetIdempotencyKey() string {
 func (x *EnqueueRequest) GetCallbackUrl() string {
 	if x != nil {
 		return x.CallbackUrl
+	}
+	return ""
+}
+
+func (x *EnqueueRequest) GetCreator() string {
+	if x != nil {
+		return x.Creator
 	}
 	return ""
 }
@@ -3360,9 +3370,12 @@ type LifecycleEnqueueItem struct {
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
 	//
-	// Corvo sends the request through a built-in webhook named `callbacks` (`callbacks-<namespace>` outside the `default`
-	// namespace). That webhook's secret signs the request, and its retry limit applies, which is 5 attempts by default.
+	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
+	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
+	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
 	// Records a job that has already finished in another system, for example when you migrate its history. No worker
 	// receives the job, and `callback_url` is not called. You cannot combine this field with `agent`, `chain`,
 	// `depends_on`, `batch_id`, `unique_key`, `scheduled_at` or `delay_ms`.
@@ -3644,6 +3657,13 @@ func (x *LifecycleEnqueueItem) GetIdempotencyKey() string {
 func (x *LifecycleEnqueueItem) GetCallbackUrl() string {
 	if x != nil {
 		return x.CallbackUrl
+	}
+	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetCreator() string {
+	if x != nil {
+		return x.Creator
 	}
 	return ""
 }
@@ -5540,7 +5560,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xe1\x0f\n" +
+	"\f_max_retries\"\x84\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -5583,7 +5603,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x121\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12.\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12,\n" +
+	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12!\n" +
+	"\acreator\x18\x91\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\acreator\x12,\n" +
 	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
@@ -5791,7 +5812,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fcancel_fetch\x18o \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\vcancelFetch\x12&\n" +
 	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
-	"\r_watch_leases\"\x8b\r\n" +
+	"\r_watch_leases\"\xa6\r\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -5834,7 +5855,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\bbatch_id\x18y \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId\x12#\n" +
 	"\bdelay_ms\x18z \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\adelayMs\x12(\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
-	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12,\n" +
+	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12\x19\n" +
+	"\acreator\x18\x91\x01 \x01(\tR\acreator\x12,\n" +
 	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12-\n" +
@@ -6022,14 +6044,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x13ACK_OUTCOME_REFUSED\x10\x05\x12\x19\n" +
 	"\x15ACK_OUTCOME_CONTINUED\x10\x06\x12\x14\n" +
 	"\x10ACK_OUTCOME_HELD\x10\a\x12\x1f\n" +
-	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xc5\x10\n" +
+	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xc6\x10\n" +
 	"\rWorkerService\x12\xae\x01\n" +
 	"\aEnqueue\x12\x18.corvo.v1.EnqueueRequest\x1a\x19.corvo.v1.EnqueueResponse\"n\x92\xb5\x180\b\xc9\x01\x12\x16unique_existing,merged\x18\xc8\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
 	"\aenqueue\x12\x05write\x18\x05 \x02\xaa\xb5\x18\x04\b\x01\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/enqueue\x12\xae\x01\n" +
 	"\fEnqueueBatch\x12\x1d.corvo.v1.EnqueueBatchRequest\x1a\x1e.corvo.v1.EnqueueBatchResponse\"_\x92\xb5\x18\x15\b\xc9\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x1a\n" +
-	"\aenqueue\x12\x05write\x18\x05 \x02*\x04jobs\xaa\xb5\x18\x04\b\x02\x18\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/enqueue/batch\x12\xcb\x01\n" +
-	"\x0eEnqueueWebhook\x12\x1f.corvo.v1.EnqueueWebhookRequest\x1a .corvo.v1.EnqueueWebhookResponse\"v\x92\xb5\x187\b\xc9\x01\x12\x0funique_existing\x18\xc8\x012\x10VALIDATION_ERROR:\fpayload_json\xa2\xb5\x18\x17\n" +
-	"\bwebhooks\x12\x05write\x18\x06 \x028\x01\x82\xd3\xe4\x93\x02\x1a\"\x18/api/v1/webhooks/{queue}\x12\x8b\x01\n" +
+	"\aenqueue\x12\x05write\x18\x05 \x02*\x04jobs\xaa\xb5\x18\x04\b\x02\x18\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/enqueue/batch\x12\xcd\x01\n" +
+	"\x0eEnqueueWebhook\x12\x1f.corvo.v1.EnqueueWebhookRequest\x1a .corvo.v1.EnqueueWebhookResponse\"x\x92\xb5\x187\b\xc9\x01\x12\x0funique_existing\x18\xc8\x012\x10VALIDATION_ERROR:\fpayload_json\xa2\xb5\x18\x19\n" +
+	"\bwebhooks\x12\aenqueue\x18\x06 \x028\x01\x82\xd3\xe4\x93\x02\x1a\"\x18/api/v1/webhooks/{queue}\x12\x8b\x01\n" +
 	"\x05Fetch\x12\x16.corvo.v1.FetchRequest\x1a\x17.corvo.v1.FetchResponse\"Q\x92\xb5\x18\x19\"\x05found2\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
 	"\x05fetch\x12\x05write\x18\x05 \x02\xaa\xb5\x18\x02\b\x03\x82\xd3\xe4\x93\x02\x12:\x01*\"\r/api/v1/fetch\x12\xa0\x01\n" +
 	"\n" +
@@ -6041,10 +6063,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x03ack\x12\x05write\x18\x05 \x03*\x05items\xaa\xb5\x18\x02\b\x06\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/api/v1/ack/batch\x12\x86\x01\n" +
 	"\x04Fail\x12\x15.corvo.v1.FailRequest\x1a\x16.corvo.v1.FailResponse\"O\x92\xb5\x18\x0e2\n" +
 	"FAIL_ERRORP\x01\xa2\xb5\x18\x11\n" +
-	"\x04fail\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x04\b\a \x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/fail/{job_id}\x12\x8f\x01\n" +
-	"\x04Step\x12\x15.corvo.v1.StepRequest\x1a\x16.corvo.v1.StepResponse\"X\x92\xb5\x18\x0e2\n" +
-	"STEP_ERROR@\x01\xa2\xb5\x18\x17\n" +
-	"\x04jobs\x12\x05write\x18\x05 \x03*\x04jobs\xaa\xb5\x18\x02\b(\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/step\x12\x96\x01\n" +
+	"\x04fail\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x04\b\a \x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/fail/{job_id}\x12\x8e\x01\n" +
+	"\x04Step\x12\x15.corvo.v1.StepRequest\x1a\x16.corvo.v1.StepResponse\"W\x92\xb5\x18\x0e2\n" +
+	"STEP_ERROR@\x01\xa2\xb5\x18\x16\n" +
+	"\x04jobs\x12\x04step\x18\x05 \x03*\x04jobs\xaa\xb5\x18\x02\b(\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/step\x12\x96\x01\n" +
 	"\aRelease\x12\x18.corvo.v1.ReleaseRequest\x1a\x19.corvo.v1.ReleaseResponse\"V\x92\xb5\x18\x112\rRELEASE_ERROR@\x01\xa2\xb5\x18\x14\n" +
 	"\arelease\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x02\b)\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/release/{job_id}\x12\x98\x01\n" +
 	"\tHeartbeat\x12\x1a.corvo.v1.HeartbeatRequest\x1a\x1b.corvo.v1.HeartbeatResponse\"R\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x16\n" +

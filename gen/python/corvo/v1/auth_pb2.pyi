@@ -46,6 +46,7 @@ class WhoAmIResponse(_message.Message):
     CAPABILITIES_FIELD_NUMBER: _ClassVar[int]
     PROTECTED_MODE_FIELD_NUMBER: _ClassVar[int]
     SERVER_ADMIN_FIELD_NUMBER: _ClassVar[int]
+    CALLER_ID_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     principal: str
     credential: str
@@ -58,8 +59,9 @@ class WhoAmIResponse(_message.Message):
     capabilities: _containers.RepeatedCompositeFieldContainer[Capability]
     protected_mode: bool
     server_admin: bool
+    caller_id: str
     log_index: int
-    def __init__(self, principal: _Optional[str] = ..., credential: _Optional[str] = ..., role: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., namespace: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., open: _Optional[bool] = ..., capabilities: _Optional[_Iterable[_Union[Capability, _Mapping]]] = ..., protected_mode: _Optional[bool] = ..., server_admin: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, principal: _Optional[str] = ..., credential: _Optional[str] = ..., role: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., namespace: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., open: _Optional[bool] = ..., capabilities: _Optional[_Iterable[_Union[Capability, _Mapping]]] = ..., protected_mode: _Optional[bool] = ..., server_admin: _Optional[bool] = ..., caller_id: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Capability(_message.Message):
     __slots__ = ()

@@ -105,10 +105,14 @@ class BulkGroup(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
+    HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
+    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: str
     count: int
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[str] = ..., count: _Optional[int] = ...) -> None: ...
+    hold_kind: str
+    suspended: bool
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[str] = ..., count: _Optional[int] = ..., hold_kind: _Optional[str] = ..., suspended: _Optional[bool] = ...) -> None: ...
 
 class GetBulkTaskRequest(_message.Message):
     __slots__ = ()

@@ -111,14 +111,16 @@ class CreateJobTokenRequest(_message.Message):
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     TTL_MS_FIELD_NUMBER: _ClassVar[int]
     LOGS_FIELD_NUMBER: _ClassVar[int]
+    QUESTIONS_FIELD_NUMBER: _ClassVar[int]
     SIGNALS_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     ttl_ms: int
     logs: bool
+    questions: bool
     signals: _containers.RepeatedScalarFieldContainer[str]
     min_index: int
-    def __init__(self, job_id: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., logs: _Optional[bool] = ..., signals: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., logs: _Optional[bool] = ..., questions: _Optional[bool] = ..., signals: _Optional[_Iterable[str]] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class CreateJobTokenResponse(_message.Message):
     __slots__ = ()

@@ -77,7 +77,8 @@ class QueueService(Protocol):
 
     async def clear_queue(self, request: ClearQueueRequest, ctx: RequestContext[ClearQueueRequest, ClearQueueResponse], /) -> ClearQueueResponse:
         """
-        Deletes all pending and scheduled jobs in a queue.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+        those that have recorded a step, and the child jobs that a step has enqueued.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -421,7 +422,8 @@ class QueueServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ClearQueueResponse:
         """
-        Deletes all pending and scheduled jobs in a queue.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+        those that have recorded a step, and the child jobs that a step has enqueued.
         """
         return await self.execute_unary(
             request=request,
@@ -595,7 +597,8 @@ class QueueServiceSync(Protocol):
 
     def clear_queue(self, request: ClearQueueRequest, ctx: RequestContext[ClearQueueRequest, ClearQueueResponse], /) -> ClearQueueResponse:
         """
-        Deletes all pending and scheduled jobs in a queue.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+        those that have recorded a step, and the child jobs that a step has enqueued.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -937,7 +940,8 @@ class QueueServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ClearQueueResponse:
         """
-        Deletes all pending and scheduled jobs in a queue.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+        those that have recorded a step, and the child jobs that a step has enqueued.
         """
         return self.execute_unary(
             request=request,

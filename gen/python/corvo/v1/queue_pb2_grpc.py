@@ -137,7 +137,8 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ClearQueue(self, request, context):
-        """Deletes all pending and scheduled jobs in a queue.
+        """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+        those that have recorded a step, and the child jobs that a step has enqueued.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -84,16 +84,18 @@ class DeclareSchedulesRequest(_message.Message):
     NAME_FIELD_NUMBER: _ClassVar[int]
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
+    TAKE_OVER_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
     schedules: _containers.RepeatedCompositeFieldContainer[PutScheduleRequest]
     force: bool
+    take_over: bool
     version: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., schedules: _Optional[_Iterable[_Union[PutScheduleRequest, _Mapping]]] = ..., force: _Optional[bool] = ..., version: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., schedules: _Optional[_Iterable[_Union[PutScheduleRequest, _Mapping]]] = ..., force: _Optional[bool] = ..., take_over: _Optional[bool] = ..., version: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeclareSchedulesResponse(_message.Message):
     __slots__ = ()

@@ -264,6 +264,7 @@ class SignalJobRequest(_message.Message):
     UNIQUE_KEY_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_JSON_FIELD_NUMBER: _ClassVar[int]
+    FROM_TOKEN_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     job_id: str
@@ -271,9 +272,10 @@ class SignalJobRequest(_message.Message):
     unique_key: str
     name: str
     value_json: str
+    from_token: bool
     request_id: str
     validate_only: bool
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., name: _Optional[str] = ..., value_json: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., unique_key: _Optional[str] = ..., name: _Optional[str] = ..., value_json: _Optional[str] = ..., from_token: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SignalJobResponse(_message.Message):
     __slots__ = ()

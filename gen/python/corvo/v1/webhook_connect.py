@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .webhook_pb2 import DeleteWebhookRequest, DeleteWebhookResponse, ListWebhookDeliveriesRequest, ListWebhookDeliveriesResponse, ListWebhooksRequest, ListWebhooksResponse, RedeliverWebhookRequest, RedeliverWebhookResponse, SetWebhookRequest, SetWebhookResponse, TestWebhookRequest, TestWebhookResponse
+from .webhook_pb2 import DeleteWebhookRequest, DeleteWebhookResponse, ListWebhookDeliveriesRequest, ListWebhookDeliveriesResponse, ListWebhooksRequest, ListWebhooksResponse, RedeliverWebhookRequest, RedeliverWebhookResponse, RevealCallbackSecretRequest, RevealCallbackSecretResponse, SetCallbackSecretRequest, SetCallbackSecretResponse, SetWebhookRequest, SetWebhookResponse, TestWebhookRequest, TestWebhookResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -89,6 +89,20 @@ class WebhookService(Protocol):
         """
         Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
         type.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def reveal_callback_secret(self, request: RevealCallbackSecretRequest, ctx: RequestContext[RevealCallbackSecretRequest, RevealCallbackSecretResponse], /) -> RevealCallbackSecretResponse:
+        """
+        Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+        Anyone who has the secret can forge a callback, so the audit log records this request.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def set_callback_secret(self, request: SetCallbackSecretRequest, ctx: RequestContext[SetCallbackSecretRequest, SetCallbackSecretResponse], /) -> SetCallbackSecretResponse:
+        """
+        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+        callbacks, so let your endpoint accept both secrets first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -171,6 +185,28 @@ class WebhookServiceASGIApplication(ConnectASGIApplication[WebhookService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.test_webhook,
+                ),
+                "/corvo.v1.WebhookService/RevealCallbackSecret": Endpoint.unary(
+                    method=MethodInfo(
+                        name="RevealCallbackSecret",
+                        service_name="corvo.v1.WebhookService",
+                        input=RevealCallbackSecretRequest,
+                        output=RevealCallbackSecretResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.reveal_callback_secret,
+                ),
+                "/corvo.v1.WebhookService/SetCallbackSecret": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SetCallbackSecret",
+                        service_name="corvo.v1.WebhookService",
+                        input=SetCallbackSecretRequest,
+                        output=SetCallbackSecretResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.set_callback_secret,
                 ),
             },
             interceptors=interceptors,
@@ -370,6 +406,54 @@ class WebhookServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def reveal_callback_secret(
+        self,
+        request: RevealCallbackSecretRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RevealCallbackSecretResponse:
+        """
+        Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+        Anyone who has the secret can forge a callback, so the audit log records this request.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RevealCallbackSecret",
+                service_name="corvo.v1.WebhookService",
+                input=RevealCallbackSecretRequest,
+                output=RevealCallbackSecretResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def set_callback_secret(
+        self,
+        request: SetCallbackSecretRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SetCallbackSecretResponse:
+        """
+        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+        callbacks, so let your endpoint accept both secrets first.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SetCallbackSecret",
+                service_name="corvo.v1.WebhookService",
+                input=SetCallbackSecretRequest,
+                output=SetCallbackSecretResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class WebhookServiceSync(Protocol):
     """
@@ -423,6 +507,20 @@ class WebhookServiceSync(Protocol):
         """
         Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
         type.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def reveal_callback_secret(self, request: RevealCallbackSecretRequest, ctx: RequestContext[RevealCallbackSecretRequest, RevealCallbackSecretResponse], /) -> RevealCallbackSecretResponse:
+        """
+        Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+        Anyone who has the secret can forge a callback, so the audit log records this request.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def set_callback_secret(self, request: SetCallbackSecretRequest, ctx: RequestContext[SetCallbackSecretRequest, SetCallbackSecretResponse], /) -> SetCallbackSecretResponse:
+        """
+        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+        callbacks, so let your endpoint accept both secrets first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -503,6 +601,28 @@ class WebhookServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.test_webhook,
+                ),
+                "/corvo.v1.WebhookService/RevealCallbackSecret": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="RevealCallbackSecret",
+                        service_name="corvo.v1.WebhookService",
+                        input=RevealCallbackSecretRequest,
+                        output=RevealCallbackSecretResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.reveal_callback_secret,
+                ),
+                "/corvo.v1.WebhookService/SetCallbackSecret": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SetCallbackSecret",
+                        service_name="corvo.v1.WebhookService",
+                        input=SetCallbackSecretRequest,
+                        output=SetCallbackSecretResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.set_callback_secret,
                 ),
             },
             interceptors=interceptors,
@@ -696,6 +816,54 @@ class WebhookServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.WebhookService",
                 input=TestWebhookRequest,
                 output=TestWebhookResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def reveal_callback_secret(
+        self,
+        request: RevealCallbackSecretRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RevealCallbackSecretResponse:
+        """
+        Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+        Anyone who has the secret can forge a callback, so the audit log records this request.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RevealCallbackSecret",
+                service_name="corvo.v1.WebhookService",
+                input=RevealCallbackSecretRequest,
+                output=RevealCallbackSecretResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def set_callback_secret(
+        self,
+        request: SetCallbackSecretRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SetCallbackSecretResponse:
+        """
+        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+        callbacks, so let your endpoint accept both secrets first.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SetCallbackSecret",
+                service_name="corvo.v1.WebhookService",
+                input=SetCallbackSecretRequest,
+                output=SetCallbackSecretResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

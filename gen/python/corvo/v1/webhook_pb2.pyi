@@ -198,3 +198,35 @@ class TestWebhookResponse(_message.Message):
     status: str
     event_id: str
     def __init__(self, status: _Optional[str] = ..., event_id: _Optional[str] = ...) -> None: ...
+
+class RevealCallbackSecretRequest(_message.Message):
+    __slots__ = ()
+    INITIAL_SECRET_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    initial_secret: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, initial_secret: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class RevealCallbackSecretResponse(_message.Message):
+    __slots__ = ()
+    SECRET_FIELD_NUMBER: _ClassVar[int]
+    secret: str
+    def __init__(self, secret: _Optional[str] = ...) -> None: ...
+
+class SetCallbackSecretRequest(_message.Message):
+    __slots__ = ()
+    SECRET_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    secret: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, secret: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class SetCallbackSecretResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...

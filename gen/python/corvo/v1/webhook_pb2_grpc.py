@@ -77,6 +77,16 @@ class WebhookServiceStub:
                 request_serializer=corvo_dot_v1_dot_webhook__pb2.TestWebhookRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_webhook__pb2.TestWebhookResponse.FromString,
                 _registered_method=True)
+        self.RevealCallbackSecret = channel.unary_unary(
+                '/corvo.v1.WebhookService/RevealCallbackSecret',
+                request_serializer=corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretResponse.FromString,
+                _registered_method=True)
+        self.SetCallbackSecret = channel.unary_unary(
+                '/corvo.v1.WebhookService/SetCallbackSecret',
+                request_serializer=corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretResponse.FromString,
+                _registered_method=True)
 
 
 class WebhookServiceServicer:
@@ -140,6 +150,22 @@ class WebhookServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RevealCallbackSecret(self, request, context):
+        """Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+        Anyone who has the secret can forge a callback, so the audit log records this request.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetCallbackSecret(self, request, context):
+        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+        callbacks, so let your endpoint accept both secrets first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_WebhookServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -172,6 +198,16 @@ def add_WebhookServiceServicer_to_server(servicer, server):
                     servicer.TestWebhook,
                     request_deserializer=corvo_dot_v1_dot_webhook__pb2.TestWebhookRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_webhook__pb2.TestWebhookResponse.SerializeToString,
+            ),
+            'RevealCallbackSecret': grpc.unary_unary_rpc_method_handler(
+                    servicer.RevealCallbackSecret,
+                    request_deserializer=corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretResponse.SerializeToString,
+            ),
+            'SetCallbackSecret': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetCallbackSecret,
+                    request_deserializer=corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -349,6 +385,60 @@ class WebhookService:
             '/corvo.v1.WebhookService/TestWebhook',
             corvo_dot_v1_dot_webhook__pb2.TestWebhookRequest.SerializeToString,
             corvo_dot_v1_dot_webhook__pb2.TestWebhookResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RevealCallbackSecret(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.WebhookService/RevealCallbackSecret',
+            corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretRequest.SerializeToString,
+            corvo_dot_v1_dot_webhook__pb2.RevealCallbackSecretResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetCallbackSecret(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.WebhookService/SetCallbackSecret',
+            corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretRequest.SerializeToString,
+            corvo_dot_v1_dot_webhook__pb2.SetCallbackSecretResponse.FromString,
             options,
             channel_credentials,
             insecure,

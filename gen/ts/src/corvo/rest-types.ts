@@ -730,6 +730,7 @@ export interface DrainQueueResponse {
 
 export interface ClearQueueResponse {
   status: string;
+  kept?: number;
 }
 
 export interface DestroyQueueResponse {
@@ -1326,6 +1327,7 @@ export interface JobSummary {
   agent?: AgentState;
   flow?: Flow;
   holds?: Hold[];
+  suspended?: boolean;
 }
 
 export interface JobCount {
@@ -1385,6 +1387,8 @@ export interface BulkGroup {
   queue: string;
   state: string;
   count: number;
+  hold_kind?: string;
+  suspended?: boolean;
 }
 
 export interface BulkItemOutcome {

@@ -68,30 +68,33 @@ const (
 	InternalVerb_INTERNAL_VERB_SERVER_SETTINGS InternalVerb = 89
 	// The body is a PutDocumentCommand.
 	InternalVerb_INTERNAL_VERB_PUT_DOCUMENT InternalVerb = 90
+	// The body is an EraseQuotesCommand.
+	InternalVerb_INTERNAL_VERB_ERASE_QUOTES InternalVerb = 118
 )
 
 // Enum value maps for InternalVerb.
 var (
 	InternalVerb_name = map[int32]string{
-		0:  "INTERNAL_VERB_UNSPECIFIED",
-		42: "INTERNAL_VERB_BULK_START",
-		51: "INTERNAL_VERB_SET_API_KEY",
-		64: "INTERNAL_VERB_TICK",
-		65: "INTERNAL_VERB_LEADERSHIP",
-		66: "INTERNAL_VERB_STATE_HASH",
-		67: "INTERNAL_VERB_PURGE",
-		68: "INTERNAL_VERB_SCHEDULE_SLOTS",
-		72: "INTERNAL_VERB_BULK_CHUNK",
-		76: "INTERNAL_VERB_WEBHOOK_DELIVERED",
-		80: "INTERNAL_VERB_AUDIT",
-		81: "INTERNAL_VERB_KEYS_USED",
-		82: "INTERNAL_VERB_AUTH_SECRET",
-		83: "INTERNAL_VERB_END_SESSION",
-		84: "INTERNAL_VERB_SET_MEMBER",
-		85: "INTERNAL_VERB_REMOVE_MEMBER",
-		86: "INTERNAL_VERB_PLACE_NAMESPACE",
-		89: "INTERNAL_VERB_SERVER_SETTINGS",
-		90: "INTERNAL_VERB_PUT_DOCUMENT",
+		0:   "INTERNAL_VERB_UNSPECIFIED",
+		42:  "INTERNAL_VERB_BULK_START",
+		51:  "INTERNAL_VERB_SET_API_KEY",
+		64:  "INTERNAL_VERB_TICK",
+		65:  "INTERNAL_VERB_LEADERSHIP",
+		66:  "INTERNAL_VERB_STATE_HASH",
+		67:  "INTERNAL_VERB_PURGE",
+		68:  "INTERNAL_VERB_SCHEDULE_SLOTS",
+		72:  "INTERNAL_VERB_BULK_CHUNK",
+		76:  "INTERNAL_VERB_WEBHOOK_DELIVERED",
+		80:  "INTERNAL_VERB_AUDIT",
+		81:  "INTERNAL_VERB_KEYS_USED",
+		82:  "INTERNAL_VERB_AUTH_SECRET",
+		83:  "INTERNAL_VERB_END_SESSION",
+		84:  "INTERNAL_VERB_SET_MEMBER",
+		85:  "INTERNAL_VERB_REMOVE_MEMBER",
+		86:  "INTERNAL_VERB_PLACE_NAMESPACE",
+		89:  "INTERNAL_VERB_SERVER_SETTINGS",
+		90:  "INTERNAL_VERB_PUT_DOCUMENT",
+		118: "INTERNAL_VERB_ERASE_QUOTES",
 	}
 	InternalVerb_value = map[string]int32{
 		"INTERNAL_VERB_UNSPECIFIED":       0,
@@ -113,6 +116,7 @@ var (
 		"INTERNAL_VERB_PLACE_NAMESPACE":   86,
 		"INTERNAL_VERB_SERVER_SETTINGS":   89,
 		"INTERNAL_VERB_PUT_DOCUMENT":      90,
+		"INTERNAL_VERB_ERASE_QUOTES":      118,
 	}
 )
 
@@ -607,9 +611,12 @@ type PurgeCommand struct {
 	// Deletes the batches and chains that ended before this time. Unix milliseconds.
 	ForgetBeforeMs uint64 `protobuf:"varint,3,opt,name=forget_before_ms,json=forgetBeforeMs,proto3" json:"forget_before_ms,omitempty"`
 	// Asks every node to erase from its files everything that has been deleted so far.
-	Erase         bool `protobuf:"varint,4,opt,name=erase,proto3" json:"erase,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Erase bool `protobuf:"varint,4,opt,name=erase,proto3" json:"erase,omitempty"`
+	// The engine's count of deletions when the leader looked for quotes of deleted jobs. If the count differs by now,
+	// another erasure must follow this one.
+	CheckedDeletions *uint64 `protobuf:"varint,5,opt,name=checked_deletions,json=checkedDeletions,proto3,oneof" json:"checked_deletions,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PurgeCommand) Reset() {
@@ -670,6 +677,77 @@ func (x *PurgeCommand) GetErase() bool {
 	return false
 }
 
+func (x *PurgeCommand) GetCheckedDeletions() uint64 {
+	if x != nil && x.CheckedDeletions != nil {
+		return *x.CheckedDeletions
+	}
+	return 0
+}
+
+// Removes the texts that events, webhook deliveries and audit records quote from jobs that no longer exist.
+type EraseQuotesCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sequence numbers of the jobs whose events and deliveries lose their texts.
+	JobSeqs []uint64 `protobuf:"varint,1,rep,packed,name=job_seqs,json=jobSeqs,proto3" json:"job_seqs,omitempty"`
+	// The oldest event that the leader has checked. Other nodes may still have earlier ones.
+	FirstEventSeq uint64 `protobuf:"varint,2,opt,name=first_event_seq,json=firstEventSeq,proto3" json:"first_event_seq,omitempty"`
+	// The serials of the audit records that lose their notes.
+	AuditSerials  []uint64 `protobuf:"varint,3,rep,packed,name=audit_serials,json=auditSerials,proto3" json:"audit_serials,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EraseQuotesCommand) Reset() {
+	*x = EraseQuotesCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EraseQuotesCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EraseQuotesCommand) ProtoMessage() {}
+
+func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EraseQuotesCommand.ProtoReflect.Descriptor instead.
+func (*EraseQuotesCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *EraseQuotesCommand) GetJobSeqs() []uint64 {
+	if x != nil {
+		return x.JobSeqs
+	}
+	return nil
+}
+
+func (x *EraseQuotesCommand) GetFirstEventSeq() uint64 {
+	if x != nil {
+		return x.FirstEventSeq
+	}
+	return 0
+}
+
+func (x *EraseQuotesCommand) GetAuditSerials() []uint64 {
+	if x != nil {
+		return x.AuditSerials
+	}
+	return nil
+}
+
 // The leader's retention flags.
 type ServerRetention struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -689,7 +767,7 @@ type ServerRetention struct {
 
 func (x *ServerRetention) Reset() {
 	*x = ServerRetention{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -701,7 +779,7 @@ func (x *ServerRetention) String() string {
 func (*ServerRetention) ProtoMessage() {}
 
 func (x *ServerRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -714,7 +792,7 @@ func (x *ServerRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRetention.ProtoReflect.Descriptor instead.
 func (*ServerRetention) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ServerRetention) GetCompletedMs() uint64 {
@@ -767,7 +845,7 @@ type PurgeResult struct {
 
 func (x *PurgeResult) Reset() {
 	*x = PurgeResult{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +857,7 @@ func (x *PurgeResult) String() string {
 func (*PurgeResult) ProtoMessage() {}
 
 func (x *PurgeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +870,7 @@ func (x *PurgeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResult.ProtoReflect.Descriptor instead.
 func (*PurgeResult) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PurgeResult) GetCompleted() uint64 {
@@ -827,7 +905,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +917,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +930,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -873,7 +951,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +963,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +976,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -931,7 +1009,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +1021,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +1034,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1030,7 +1108,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1120,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1133,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1113,7 +1191,7 @@ type AttachedValue struct {
 
 func (x *AttachedValue) Reset() {
 	*x = AttachedValue{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1125,7 +1203,7 @@ func (x *AttachedValue) String() string {
 func (*AttachedValue) ProtoMessage() {}
 
 func (x *AttachedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1138,7 +1216,7 @@ func (x *AttachedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedValue.ProtoReflect.Descriptor instead.
 func (*AttachedValue) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AttachedValue) GetReference() []byte {
@@ -1176,7 +1254,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1188,7 +1266,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1201,7 +1279,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1284,12 +1362,18 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x10StateHashCommand\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
 	"\bhash_low\x18\x02 \x01(\rR\ahashLow\x12\x1b\n" +
-	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\xd4\x01\n" +
+	"\thash_high\x18\x03 \x01(\rR\bhashHigh:\x06\x9a\xb5\x18\x02\b\x01\"\x9c\x02\n" +
 	"\fPurgeCommand\x120\n" +
 	"\x0fended_before_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\rendedBeforeMs\x12@\n" +
 	"\tretention\x18\x02 \x01(\v2\".corvo.internal.v1.ServerRetentionR\tretention\x122\n" +
 	"\x10forget_before_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x0eforgetBeforeMs\x12\x14\n" +
-	"\x05erase\x18\x04 \x01(\bR\x05erase:\x06\x9a\xb5\x18\x02\b\x01\"\xdb\x01\n" +
+	"\x05erase\x18\x04 \x01(\bR\x05erase\x120\n" +
+	"\x11checked_deletions\x18\x05 \x01(\x04H\x00R\x10checkedDeletions\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
+	"\x12_checked_deletions\"|\n" +
+	"\x12EraseQuotesCommand\x12\x19\n" +
+	"\bjob_seqs\x18\x01 \x03(\x04R\ajobSeqs\x12&\n" +
+	"\x0ffirst_event_seq\x18\x02 \x01(\x04R\rfirstEventSeq\x12#\n" +
+	"\raudit_serials\x18\x03 \x03(\x04R\fauditSerials\"\xdb\x01\n" +
 	"\x0fServerRetention\x12+\n" +
 	"\fcompleted_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vcompletedMs\x12!\n" +
 	"\adead_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06deadMs\x12+\n" +
@@ -1330,7 +1414,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xd5\x04\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xf5\x04\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1350,7 +1434,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1bINTERNAL_VERB_REMOVE_MEMBER\x10U\x12!\n" +
 	"\x1dINTERNAL_VERB_PLACE_NAMESPACE\x10V\x12!\n" +
 	"\x1dINTERNAL_VERB_SERVER_SETTINGS\x10Y\x12\x1e\n" +
-	"\x1aINTERNAL_VERB_PUT_DOCUMENT\x10ZB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1aINTERNAL_VERB_PUT_DOCUMENT\x10Z\x12\x1e\n" +
+	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10vB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -1365,7 +1450,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(InternalVerb)(0),             // 0: corvo.internal.v1.InternalVerb
 	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
@@ -1375,23 +1460,24 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
 	(*StateHashCommand)(nil),      // 6: corvo.internal.v1.StateHashCommand
 	(*PurgeCommand)(nil),          // 7: corvo.internal.v1.PurgeCommand
-	(*ServerRetention)(nil),       // 8: corvo.internal.v1.ServerRetention
-	(*PurgeResult)(nil),           // 9: corvo.internal.v1.PurgeResult
-	(*ScheduleSlotsCommand)(nil),  // 10: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 11: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 12: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 13: corvo.internal.v1.FinishedJobCommand
-	(*AttachedValue)(nil),         // 14: corvo.internal.v1.AttachedValue
-	(*FinishedJobFact)(nil),       // 15: corvo.internal.v1.FinishedJobFact
+	(*EraseQuotesCommand)(nil),    // 8: corvo.internal.v1.EraseQuotesCommand
+	(*ServerRetention)(nil),       // 9: corvo.internal.v1.ServerRetention
+	(*PurgeResult)(nil),           // 10: corvo.internal.v1.PurgeResult
+	(*ScheduleSlotsCommand)(nil),  // 11: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 12: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 13: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 14: corvo.internal.v1.FinishedJobCommand
+	(*AttachedValue)(nil),         // 15: corvo.internal.v1.AttachedValue
+	(*FinishedJobFact)(nil),       // 16: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	4,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
-	8,  // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
-	12, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	11, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	15, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	14, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
+	9,  // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
+	13, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	12, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	16, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	15, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
 	7,  // [7:7] is the sub-list for method output_type
 	7,  // [7:7] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
@@ -1405,13 +1491,14 @@ func file_corvo_internal_v1_log_proto_init() {
 		return
 	}
 	file_corvo_internal_v1_log_proto_msgTypes[0].OneofWrappers = []any{}
+	file_corvo_internal_v1_log_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -970,10 +970,10 @@ type Access struct {
 	// Resource in the permissions of custom roles: the third segment of the REST path where there is one, for example
 	// `jobs`, `queues`, `enqueue`, `auth` or `namespaces`.
 	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
-	// Action in the permissions of custom roles. `read` for methods that change nothing, also if they are a POST.
-	// Otherwise `pause`, `resume`, `drain`, `clear`, `retry`, `cancel`, `approve`, `reject`, `hold`, `move` or `replay`
-	// if the path ends with this word, else `delete` or `write`. The rate limiter has a separate limit for `read`, and
-	// the audit log does not contain such calls.
+	// The action in the permissions of custom roles. Use `read` for a method that changes nothing, even if it is a POST.
+	// Such methods have their own rate limit, and are not in the audit log. A role with `write` may perform every other
+	// action on the resource, so use `write` only if whoever may call this method may also make all those changes.
+	// Otherwise use a narrower action, such as `pause`, `cancel`, `configure` or `delete`.
 	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`
 	// Callers that may use the method.
 	Caller Caller `protobuf:"varint,3,opt,name=caller,proto3,enum=corvo.options.v1.Caller" json:"caller,omitempty"`

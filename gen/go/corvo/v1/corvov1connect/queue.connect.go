@@ -80,7 +80,8 @@ type QueueServiceClient interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *connect.Request[v1.DrainQueueRequest]) (*connect.Response[v1.DrainQueueResponse], error)
-	// Deletes all pending and scheduled jobs in a queue.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+	// those that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -264,7 +265,8 @@ type QueueServiceHandler interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *connect.Request[v1.DrainQueueRequest]) (*connect.Response[v1.DrainQueueResponse], error)
-	// Deletes all pending and scheduled jobs in a queue.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+	// those that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.

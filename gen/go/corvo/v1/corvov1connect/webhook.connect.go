@@ -53,6 +53,12 @@ const (
 	// WebhookServiceTestWebhookProcedure is the fully-qualified name of the WebhookService's
 	// TestWebhook RPC.
 	WebhookServiceTestWebhookProcedure = "/corvo.v1.WebhookService/TestWebhook"
+	// WebhookServiceRevealCallbackSecretProcedure is the fully-qualified name of the WebhookService's
+	// RevealCallbackSecret RPC.
+	WebhookServiceRevealCallbackSecretProcedure = "/corvo.v1.WebhookService/RevealCallbackSecret"
+	// WebhookServiceSetCallbackSecretProcedure is the fully-qualified name of the WebhookService's
+	// SetCallbackSecret RPC.
+	WebhookServiceSetCallbackSecretProcedure = "/corvo.v1.WebhookService/SetCallbackSecret"
 )
 
 // WebhookServiceClient is a client for the corvo.v1.WebhookService service.
@@ -72,6 +78,12 @@ type WebhookServiceClient interface {
 	// Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
 	// type.
 	TestWebhook(context.Context, *connect.Request[v1.TestWebhookRequest]) (*connect.Response[v1.TestWebhookResponse], error)
+	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+	// Anyone who has the secret can forge a callback, so the audit log records this request.
+	RevealCallbackSecret(context.Context, *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error)
+	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+	// callbacks, so let your endpoint accept both secrets first.
+	SetCallbackSecret(context.Context, *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error)
 }
 
 // NewWebhookServiceClient constructs a client for the corvo.v1.WebhookService service. By default,
@@ -123,6 +135,18 @@ func NewWebhookServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(webhookServiceMethods.ByName("TestWebhook")),
 			connect.WithClientOptions(opts...),
 		),
+		revealCallbackSecret: connect.NewClient[v1.RevealCallbackSecretRequest, v1.RevealCallbackSecretResponse](
+			httpClient,
+			baseURL+WebhookServiceRevealCallbackSecretProcedure,
+			connect.WithSchema(webhookServiceMethods.ByName("RevealCallbackSecret")),
+			connect.WithClientOptions(opts...),
+		),
+		setCallbackSecret: connect.NewClient[v1.SetCallbackSecretRequest, v1.SetCallbackSecretResponse](
+			httpClient,
+			baseURL+WebhookServiceSetCallbackSecretProcedure,
+			connect.WithSchema(webhookServiceMethods.ByName("SetCallbackSecret")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -134,6 +158,8 @@ type webhookServiceClient struct {
 	listWebhookDeliveries *connect.Client[v1.ListWebhookDeliveriesRequest, v1.ListWebhookDeliveriesResponse]
 	redeliverWebhook      *connect.Client[v1.RedeliverWebhookRequest, v1.RedeliverWebhookResponse]
 	testWebhook           *connect.Client[v1.TestWebhookRequest, v1.TestWebhookResponse]
+	revealCallbackSecret  *connect.Client[v1.RevealCallbackSecretRequest, v1.RevealCallbackSecretResponse]
+	setCallbackSecret     *connect.Client[v1.SetCallbackSecretRequest, v1.SetCallbackSecretResponse]
 }
 
 // ListWebhooks calls corvo.v1.WebhookService.ListWebhooks.
@@ -166,6 +192,16 @@ func (c *webhookServiceClient) TestWebhook(ctx context.Context, req *connect.Req
 	return c.testWebhook.CallUnary(ctx, req)
 }
 
+// RevealCallbackSecret calls corvo.v1.WebhookService.RevealCallbackSecret.
+func (c *webhookServiceClient) RevealCallbackSecret(ctx context.Context, req *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error) {
+	return c.revealCallbackSecret.CallUnary(ctx, req)
+}
+
+// SetCallbackSecret calls corvo.v1.WebhookService.SetCallbackSecret.
+func (c *webhookServiceClient) SetCallbackSecret(ctx context.Context, req *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error) {
+	return c.setCallbackSecret.CallUnary(ctx, req)
+}
+
 // WebhookServiceHandler is an implementation of the corvo.v1.WebhookService service.
 type WebhookServiceHandler interface {
 	// Returns all webhooks, oldest first, without their secrets.
@@ -183,6 +219,12 @@ type WebhookServiceHandler interface {
 	// Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
 	// type.
 	TestWebhook(context.Context, *connect.Request[v1.TestWebhookRequest]) (*connect.Response[v1.TestWebhookResponse], error)
+	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+	// Anyone who has the secret can forge a callback, so the audit log records this request.
+	RevealCallbackSecret(context.Context, *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error)
+	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+	// callbacks, so let your endpoint accept both secrets first.
+	SetCallbackSecret(context.Context, *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error)
 }
 
 // NewWebhookServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -230,6 +272,18 @@ func NewWebhookServiceHandler(svc WebhookServiceHandler, opts ...connect.Handler
 		connect.WithSchema(webhookServiceMethods.ByName("TestWebhook")),
 		connect.WithHandlerOptions(opts...),
 	)
+	webhookServiceRevealCallbackSecretHandler := connect.NewUnaryHandler(
+		WebhookServiceRevealCallbackSecretProcedure,
+		svc.RevealCallbackSecret,
+		connect.WithSchema(webhookServiceMethods.ByName("RevealCallbackSecret")),
+		connect.WithHandlerOptions(opts...),
+	)
+	webhookServiceSetCallbackSecretHandler := connect.NewUnaryHandler(
+		WebhookServiceSetCallbackSecretProcedure,
+		svc.SetCallbackSecret,
+		connect.WithSchema(webhookServiceMethods.ByName("SetCallbackSecret")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/corvo.v1.WebhookService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case WebhookServiceListWebhooksProcedure:
@@ -244,6 +298,10 @@ func NewWebhookServiceHandler(svc WebhookServiceHandler, opts ...connect.Handler
 			webhookServiceRedeliverWebhookHandler.ServeHTTP(w, r)
 		case WebhookServiceTestWebhookProcedure:
 			webhookServiceTestWebhookHandler.ServeHTTP(w, r)
+		case WebhookServiceRevealCallbackSecretProcedure:
+			webhookServiceRevealCallbackSecretHandler.ServeHTTP(w, r)
+		case WebhookServiceSetCallbackSecretProcedure:
+			webhookServiceSetCallbackSecretHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -275,4 +333,12 @@ func (UnimplementedWebhookServiceHandler) RedeliverWebhook(context.Context, *con
 
 func (UnimplementedWebhookServiceHandler) TestWebhook(context.Context, *connect.Request[v1.TestWebhookRequest]) (*connect.Response[v1.TestWebhookResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WebhookService.TestWebhook is not implemented"))
+}
+
+func (UnimplementedWebhookServiceHandler) RevealCallbackSecret(context.Context, *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WebhookService.RevealCallbackSecret is not implemented"))
+}
+
+func (UnimplementedWebhookServiceHandler) SetCallbackSecret(context.Context, *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WebhookService.SetCallbackSecret is not implemented"))
 }

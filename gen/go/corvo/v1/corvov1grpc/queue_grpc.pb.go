@@ -56,7 +56,8 @@ type QueueServiceClient interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(ctx context.Context, in *DrainQueueRequest, opts ...grpc.CallOption) (*DrainQueueResponse, error)
-	// Deletes all pending and scheduled jobs in a queue.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+	// those that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(ctx context.Context, in *ClearQueueRequest, opts ...grpc.CallOption) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -211,7 +212,8 @@ type QueueServiceServer interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *DrainQueueRequest) (*DrainQueueResponse, error)
-	// Deletes all pending and scheduled jobs in a queue.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
+	// those that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *ClearQueueRequest) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.

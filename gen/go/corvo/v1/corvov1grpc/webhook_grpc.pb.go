@@ -29,6 +29,8 @@ const (
 	WebhookService_ListWebhookDeliveries_FullMethodName = "/corvo.v1.WebhookService/ListWebhookDeliveries"
 	WebhookService_RedeliverWebhook_FullMethodName      = "/corvo.v1.WebhookService/RedeliverWebhook"
 	WebhookService_TestWebhook_FullMethodName           = "/corvo.v1.WebhookService/TestWebhook"
+	WebhookService_RevealCallbackSecret_FullMethodName  = "/corvo.v1.WebhookService/RevealCallbackSecret"
+	WebhookService_SetCallbackSecret_FullMethodName     = "/corvo.v1.WebhookService/SetCallbackSecret"
 )
 
 // WebhookServiceClient is the client API for WebhookService service.
@@ -64,6 +66,12 @@ type WebhookServiceClient interface {
 	// Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
 	// type.
 	TestWebhook(ctx context.Context, in *TestWebhookRequest, opts ...grpc.CallOption) (*TestWebhookResponse, error)
+	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+	// Anyone who has the secret can forge a callback, so the audit log records this request.
+	RevealCallbackSecret(ctx context.Context, in *RevealCallbackSecretRequest, opts ...grpc.CallOption) (*RevealCallbackSecretResponse, error)
+	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+	// callbacks, so let your endpoint accept both secrets first.
+	SetCallbackSecret(ctx context.Context, in *SetCallbackSecretRequest, opts ...grpc.CallOption) (*SetCallbackSecretResponse, error)
 }
 
 type webhookServiceClient struct {
@@ -134,6 +142,26 @@ func (c *webhookServiceClient) TestWebhook(ctx context.Context, in *TestWebhookR
 	return out, nil
 }
 
+func (c *webhookServiceClient) RevealCallbackSecret(ctx context.Context, in *RevealCallbackSecretRequest, opts ...grpc.CallOption) (*RevealCallbackSecretResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevealCallbackSecretResponse)
+	err := c.cc.Invoke(ctx, WebhookService_RevealCallbackSecret_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *webhookServiceClient) SetCallbackSecret(ctx context.Context, in *SetCallbackSecretRequest, opts ...grpc.CallOption) (*SetCallbackSecretResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetCallbackSecretResponse)
+	err := c.cc.Invoke(ctx, WebhookService_SetCallbackSecret_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // WebhookServiceServer is the server API for WebhookService service.
 // All implementations must embed UnimplementedWebhookServiceServer
 // for forward compatibility.
@@ -167,6 +195,12 @@ type WebhookServiceServer interface {
 	// Sends a `webhook_test` event to a webhook, even if the webhook is disabled or does not subscribe to that event
 	// type.
 	TestWebhook(context.Context, *TestWebhookRequest) (*TestWebhookResponse, error)
+	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
+	// Anyone who has the secret can forge a callback, so the audit log records this request.
+	RevealCallbackSecret(context.Context, *RevealCallbackSecretRequest) (*RevealCallbackSecretResponse, error)
+	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
+	// callbacks, so let your endpoint accept both secrets first.
+	SetCallbackSecret(context.Context, *SetCallbackSecretRequest) (*SetCallbackSecretResponse, error)
 	mustEmbedUnimplementedWebhookServiceServer()
 }
 
@@ -194,6 +228,12 @@ func (UnimplementedWebhookServiceServer) RedeliverWebhook(context.Context, *Rede
 }
 func (UnimplementedWebhookServiceServer) TestWebhook(context.Context, *TestWebhookRequest) (*TestWebhookResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TestWebhook not implemented")
+}
+func (UnimplementedWebhookServiceServer) RevealCallbackSecret(context.Context, *RevealCallbackSecretRequest) (*RevealCallbackSecretResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevealCallbackSecret not implemented")
+}
+func (UnimplementedWebhookServiceServer) SetCallbackSecret(context.Context, *SetCallbackSecretRequest) (*SetCallbackSecretResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetCallbackSecret not implemented")
 }
 func (UnimplementedWebhookServiceServer) mustEmbedUnimplementedWebhookServiceServer() {}
 func (UnimplementedWebhookServiceServer) testEmbeddedByValue()                        {}
@@ -324,6 +364,42 @@ func _WebhookService_TestWebhook_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _WebhookService_RevealCallbackSecret_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevealCallbackSecretRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(WebhookServiceServer).RevealCallbackSecret(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: WebhookService_RevealCallbackSecret_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(WebhookServiceServer).RevealCallbackSecret(ctx, req.(*RevealCallbackSecretRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _WebhookService_SetCallbackSecret_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetCallbackSecretRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(WebhookServiceServer).SetCallbackSecret(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: WebhookService_SetCallbackSecret_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(WebhookServiceServer).SetCallbackSecret(ctx, req.(*SetCallbackSecretRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // WebhookService_ServiceDesc is the grpc.ServiceDesc for WebhookService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -354,6 +430,14 @@ var WebhookService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TestWebhook",
 			Handler:    _WebhookService_TestWebhook_Handler,
+		},
+		{
+			MethodName: "RevealCallbackSecret",
+			Handler:    _WebhookService_RevealCallbackSecret_Handler,
+		},
+		{
+			MethodName: "SetCallbackSecret",
+			Handler:    _WebhookService_SetCallbackSecret_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -29,6 +29,7 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_PLACE_NAMESPACE: _ClassVar[InternalVerb]
     INTERNAL_VERB_SERVER_SETTINGS: _ClassVar[InternalVerb]
     INTERNAL_VERB_PUT_DOCUMENT: _ClassVar[InternalVerb]
+    INTERNAL_VERB_ERASE_QUOTES: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
 INTERNAL_VERB_BULK_START: InternalVerb
 INTERNAL_VERB_SET_API_KEY: InternalVerb
@@ -48,6 +49,7 @@ INTERNAL_VERB_REMOVE_MEMBER: InternalVerb
 INTERNAL_VERB_PLACE_NAMESPACE: InternalVerb
 INTERNAL_VERB_SERVER_SETTINGS: InternalVerb
 INTERNAL_VERB_PUT_DOCUMENT: InternalVerb
+INTERNAL_VERB_ERASE_QUOTES: InternalVerb
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -129,11 +131,23 @@ class PurgeCommand(_message.Message):
     RETENTION_FIELD_NUMBER: _ClassVar[int]
     FORGET_BEFORE_MS_FIELD_NUMBER: _ClassVar[int]
     ERASE_FIELD_NUMBER: _ClassVar[int]
+    CHECKED_DELETIONS_FIELD_NUMBER: _ClassVar[int]
     ended_before_ms: int
     retention: ServerRetention
     forget_before_ms: int
     erase: bool
-    def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_before_ms: _Optional[int] = ..., erase: _Optional[bool] = ...) -> None: ...
+    checked_deletions: int
+    def __init__(self, ended_before_ms: _Optional[int] = ..., retention: _Optional[_Union[ServerRetention, _Mapping]] = ..., forget_before_ms: _Optional[int] = ..., erase: _Optional[bool] = ..., checked_deletions: _Optional[int] = ...) -> None: ...
+
+class EraseQuotesCommand(_message.Message):
+    __slots__ = ()
+    JOB_SEQS_FIELD_NUMBER: _ClassVar[int]
+    FIRST_EVENT_SEQ_FIELD_NUMBER: _ClassVar[int]
+    AUDIT_SERIALS_FIELD_NUMBER: _ClassVar[int]
+    job_seqs: _containers.RepeatedScalarFieldContainer[int]
+    first_event_seq: int
+    audit_serials: _containers.RepeatedScalarFieldContainer[int]
+    def __init__(self, job_seqs: _Optional[_Iterable[int]] = ..., first_event_seq: _Optional[int] = ..., audit_serials: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ServerRetention(_message.Message):
     __slots__ = ()

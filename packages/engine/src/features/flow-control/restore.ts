@@ -49,7 +49,7 @@ function rebuildSchedulers(flow: FlowState): void {
   const { s, keys, nodes, tickets, uses } = flow;
   for (const queue of s.queues.withGates) {
     const scheduler = schedulerOf(queue);
-    scheduler?.cleared();
+    scheduler?.cleared([]);
     scheduler?.ticketsByState.fill(0);
   }
   for (const ticket of tickets.rows.all()) {
