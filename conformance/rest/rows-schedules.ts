@@ -91,7 +91,7 @@ export const scheduleRows: readonly Row[] = [
       {
         what: "declared",
         given: aSchedule,
-        body: { schedules: [{ name: "{name}", cron: "@daily", job: { queue: "q" } }] },
+        body: { schedules: [{ name: "{name}", cron: "@daily", job: { queue: "q" } }], take_over: true },
         status: 200,
         answers: { in_effect: true, created: 0, updated: 1, deleted: 0 },
       },
