@@ -34,6 +34,7 @@ const jobsIn = async (rest: Rest, queue: string) =>
 /** A new field of jobs needs a decision here, and a row in docs/operations/backup-and-restore.md. */
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
+  lineage: "related",
   ...{ stepCount: "history", parentStep: "history", suspended: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },

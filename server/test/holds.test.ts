@@ -136,7 +136,7 @@ it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a
 });
 
 /** Starts a job in the queue `parent`, which adds one child and keeps running. */
-async function commitChild(client: Rest, options: object, child: object) {
+async function commitChild(client: Rest, options: Record<string, unknown>, child: object) {
   await client.add("parent", options);
   const { job_id, fence } = await client.take("parent");
   return await client.post(`jobs/${job_id}/step`, { fence, keep: true, jobs: [child] });

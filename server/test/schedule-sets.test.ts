@@ -10,7 +10,7 @@ const repeatMs = 15_000;
 /** Calls for one set. Its schedules are named `SET.NAME`. */
 function setNamed(set: string) {
   const daily = (name: string) => ({ name: `${set}.${name}`, cron: "@daily", job: { queue: `${set}.${name}` } });
-  const declare = async (names: string, more = {}, key = admin) =>
+  const declare = async (names: string, more = {}, key: Record<string, string> = admin) =>
     (await call("PUT", `/schedule-sets/${set}`, { schedules: [...names].map(daily), ...more }, key)).json;
   const names = async (): Promise<string> => {
     const { schedules } = (await call("GET", "/schedules", undefined, admin)).json;
