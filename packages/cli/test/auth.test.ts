@@ -4,7 +4,7 @@ import { fakeCli } from "./support/fake-server.js";
 const { server, corvo, calls } = fakeCli();
 
 test("keys: the new one is printed alone, so that it can be kept by a script", async () => {
-  const made = await corvo("keys create mail-worker --role worker --queues 'emails.*' --request-id r1");
+  const made = await corvo("keys create mail-worker --role worker --queues 'emails.*' --request-id r1 --quiet");
   expect(made).toMatchObject({ code: 0, out: "corvo_secret\n", err: "" });
   const [sent] = server.seen.filter(({ method }) => method === "POST");
   expect(JSON.parse(sent.body)).toEqual({ name: "mail-worker", role: "worker", queue_scope: "emails.*" });

@@ -193,7 +193,8 @@ export class Session {
     if (this.output === "json" || this.output === "ndjson") this.raw(response);
     else if (this.output === "yaml") this.io.stdout(yamlOf(response.text));
     else if (this.dryRun) this.success(`${name ? `${name}: ` : ""}would succeed; nothing was changed (dry run)`);
-    else if (this.output === "name") this.line(name);
+    // A text that is only the name is data, such as a new key, so --quiet must not hide it.
+    else if (this.output === "name" || text === name) this.line(name);
     else this.success(text);
   }
 
