@@ -50,7 +50,7 @@ Conditions:
   queue:emails.*       The queue's name starts with "emails.".
   queue:"pay*"         The queue is named pay*. In quotes, * is not a wildcard.
   state:dead,held      The job is in one of these states.
-  hold:question,policy The job is held, and has one of these kinds of hold.
+  hold:question,policy The job's first hold has one of these kinds.
   suspended:true       The job is waiting for a step. Use false for other jobs.
   priority:high        The job has this priority.
   tag.tenant:acme      The job has the tag tenant=acme.

@@ -37,7 +37,7 @@ function columnsOf(name: string): { sql: string; values: string[] } {
     worker_id: "j.worker",
     group: "j.flow ->> '$.group'",
     sequence: "j.flow ->> '$.sequence.key'",
-    hold_kind: "j.hold_kinds",
+    hold_kind: "j.hold_kind",
     suspended: "iif(j.suspended, 'true', 'false')",
   };
   if (Object.hasOwn(simple, name)) return { sql: simple[name as keyof typeof simple], values: [] };
@@ -107,14 +107,11 @@ export class Counts {
   add(row: readonly unknown[], jobs = 1): void {
     this.total += jobs;
     for (const [i, { name, prefix }] of this.query.by.entries()) {
-      const text = textOf(name, row[i + 1], this.queues);
-      if (text === undefined) continue;
+      const value = textOf(name, row[i + 1], this.queues);
       const counts = this.found[i];
-      for (const value of name === "hold_kind" ? (JSON.parse(text) as string[]) : [text]) {
-        if (value.length > valueCharsMax || !value.startsWith(prefix)) continue;
-        const known = counts.get(value);
-        if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
-      }
+      if (value === undefined || value.length > valueCharsMax || !value.startsWith(prefix)) continue;
+      const known = counts.get(value);
+      if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
     }
   }
 

@@ -3,7 +3,6 @@
 
 import { jobIdSequences } from "@corvo/protocol";
 import { type FlowFilter, wantedFlowValues } from "./flow.js";
-import { holdCondition } from "./holds.js";
 import { type Condition, jqCondition } from "./jq.js";
 import { jsonContains, textContains } from "./json-text.js";
 import { priorityNumber } from "./priorities.js";
@@ -21,9 +20,8 @@ export interface JobFilter extends FlowFilter {
   /** Restricts the search to these queues, whatever the other conditions say. */
   onlyQueues?: readonly string[];
   states?: readonly string[];
+  /** Only a job's first hold counts, so that approving the matches cannot end a hold of another kind. */
   holdKinds?: readonly string[];
-  /** Compares `holdKinds` only with a job's first hold. */
-  firstHoldOnly?: boolean;
   suspended?: boolean;
   priority?: string;
   tags?: readonly (readonly [string, string])[];
@@ -302,7 +300,8 @@ function conditions(f: JobFilter): Condition[] {
   }
   for (const [key, value] of f.tags ?? []) found.push(tagCondition(key, value));
   for (const value of wantedFlowValues(f)) found.push(pairCondition(flowPair(value)));
-  if (f.holdKinds?.length) found.push(holdCondition(f.holdKinds, f.firstHoldOnly));
+  if (f.holdKinds?.length)
+    found.push({ sql: `j.hold_kind IN (${f.holdKinds.map(() => "?")})`, values: [...f.holdKinds] });
   if (f.suspended !== undefined) add(f.suspended ? "j.suspended IS NOT NULL" : "j.suspended IS NULL");
   if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");

@@ -32,7 +32,7 @@ const columns = [
   "cause",
   "errors",
   "hold",
-  "hold_kinds",
+  "hold_kind",
   "suspended",
   "cost",
 ] as const;
@@ -53,7 +53,7 @@ const optionalColumns = new Set([
   "cause",
   "errors",
   "hold",
-  "hold_kinds",
+  "hold_kind",
   "suspended",
   "cost",
 ]);

@@ -47,7 +47,7 @@ CREATE TABLE jobs(
   cause TEXT,
   errors TEXT,
   hold BLOB,
-  hold_kinds TEXT,
+  hold_kind TEXT,
   suspended INTEGER,
   cost REAL
 );

@@ -17,7 +17,7 @@ export interface Selection {
 }
 
 /** The columns of a `SelectedRow`. */
-export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kinds ->> 0, j.suspended";
+export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind, j.suspended";
 
 export type SelectedRow = [
   seq: number,

@@ -1,5 +1,6 @@
 // Applies the engine's changes to the database, on the writing thread.
 
+import { fromBinary } from "@bufbuild/protobuf";
 import {
   type ArchivePlace,
   FeedKind,
@@ -10,10 +11,11 @@ import {
   suspendedFlag,
 } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type BetterSqlite3 from "better-sqlite3";
 import { agentText } from "./agent.js";
 import { factsOfDocument, factsOfRequest, fullChain, noDocument, wasRevised } from "./facts.js";
-import { holdKindsText } from "./holds.js";
 import { JobWriter } from "./job-writer.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
 import { pairsOfJob, type Rare } from "./tags.js";
@@ -318,8 +320,8 @@ export class ViewStore {
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, flow, tags];
-    const holdKinds = state === JobState.held ? d.hold && holdKindsText(d.hold) : null;
-    const outcome = [d.cause, d.errors, d.hold, holdKinds, row.suspended ? 1 : null, d.cost];
+    const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
+    const outcome = [d.cause, d.errors, d.hold, holdKind, row.suspended ? 1 : null, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, flow, tags }))
@@ -402,4 +404,8 @@ interface RowFacts {
   segment: number | null;
   position: number | null;
   worker: string | null;
+}
+
+function firstHoldKind(holdList: Uint8Array): string {
+  return HoldKind[fromBinary(HoldListSchema, holdList).holds[0].kind].toLowerCase();
 }

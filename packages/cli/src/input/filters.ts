@@ -39,7 +39,7 @@ const conditionFlags = new RequestFlags(fields, {
     },
     hold_kind: {
       flag: "hold-kind <kinds>",
-      description: `matches jobs with any of these kinds of hold, separated by commas: ${holdKinds.join(", ")}`,
+      description: `matches jobs whose first hold has one of these kinds, separated by commas: ${holdKinds.join(", ")}`,
       repeated: false,
       parse: (given, _session, label) => given.split(",").map((kind) => parseChoice(label, kind, holdKinds)),
     },

@@ -173,7 +173,7 @@ async function preview(
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const { lastFence } = deps.replica.engine;
-  const selection = await select(deps, call, action, filter ?? create(SearchFilterSchema), Number(minIndex));
+  const selection = await select(deps, call, filter ?? create(SearchFilterSchema), Number(minIndex));
   const dependsOnHolds = ["cancel", "hold", "approve", "reject"].includes(action);
   let eligible = dependsOnHolds ? await countEligibleHeldJobs(deps, call, selection, action) : 0;
   for (const [, state, count] of selection.groups)

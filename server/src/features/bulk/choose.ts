@@ -27,11 +27,9 @@ export function whoSeesThis(call: Call): string {
   return who === undefined || who.seesAll ? "" : JSON.stringify([who.namespace, who.identity.queueScope]);
 }
 
-const isDecision = (action: string): boolean => action === "approve" || action === "reject";
-
 /** Selects the jobs of a bulk action. A decision applies only to the holds that they had at the preview, or else now. */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
-  if (!isDecision(request.action)) return chooseJobs(deps, call, request);
+  if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
   const { lastFence: fence, appliedIndex: index } = deps.replica.engine;
   const chosen = await chooseJobs(deps, call, { ...request, unchanged: true });
   return { states: new Uint8Array(chosen.seqs.length).fill(JobState.held), since: { fence, index }, ...chosen };
@@ -50,11 +48,11 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
     return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { fence: lastFence, index } }) };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
-  const selection = await select(deps, call, request.action, request.filter);
+  const selection = await select(deps, call, request.filter);
   return { seqs: selection.seqs, times: selection.created, unknown: 0 };
 }
 
-export async function select(deps: BulkContext, call: Call, action: string, given: SearchFilter, minIndex = 0) {
+export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
   // A search takes other words for `normal`. Here, a typing error would change the wrong jobs.
   if (!/^(critical|high|normal|[2-9])?$/.test(given.priority))
     throw rejected(
@@ -72,11 +70,9 @@ export async function select(deps: BulkContext, call: Call, action: string, give
   // Unlike other empty values, an empty limit key and `suspended: false` are conditions.
   if (conditions.length === 0 && filter.limitKey === undefined && filter.suspended === undefined)
     throw required("A bulk filter needs at least one condition, such as a queue or a state.", "filter");
-  // A filter for budget holds must not approve the hold that an operator has put on top of one.
-  const firstHoldOnly = isDecision(action);
   const view = await fresh(deps, call, minIndex);
   const selection = await queryView(deps, call, (by) =>
-    view.select({ ...filter, firstHoldOnly, ...within(deps, call) }, bulkJobsMax, selectMsMax, by),
+    view.select({ ...filter, ...within(deps, call) }, bulkJobsMax, selectMsMax, by),
   );
   if (selection.cut)
     throw rejected("TOO_LARGE", `The filter matches more than ${bulkJobsMax} jobs. Add conditions to narrow it down.`, {
