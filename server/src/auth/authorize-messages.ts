@@ -1,4 +1,6 @@
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
+import { JobService, RejectJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { DeclareSchedulesRequestSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { LifecycleStreamRequestSchema, StepRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
 import {
@@ -53,14 +55,14 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
     };
-  const isCommit = access.method === WorkerService.method.step;
+  const part = guardedFields.get(access.method.input);
   const inner = access.cost === undefined ? handler : batch(access, access.cost, handler, checks.limits);
   return {
     kind: "unary",
     handle(call, request) {
       checkAgain(call);
-      if (isCommit && principalOf(call)?.identity.may(enqueueAccess) === false && countCommittedJobs(request) !== 0)
-        throw checks.denyPart(call, enqueueAccess);
+      if (part && principalOf(call)?.identity.may(part.access) === false && part.count(request) !== 0)
+        throw checks.denyPart(call, part.access);
       return inner.handle(call, request);
     },
   };
@@ -113,8 +115,16 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
 }
 
 const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions);
-const enqueueAccess = accessTo(WorkerService.method.enqueue);
-const countCommittedJobs = countOf(StepRequestSchema.field.jobs);
+
+/** A request with one of these fields also needs the permission of another method, because it has that method's effect. */
+const guardedFields = new Map(
+  [
+    { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
+    { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
+    { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
+  ].map(({ field, needs }) => [field.parent, { count: countOf(field), access: accessTo(needs) }]),
+);
+
 const workerParts = [
   { count: countOf(LifecycleStreamRequestSchema.field.acks), access: accessTo(WorkerService.method.ackBatch) },
   { count: countOf(LifecycleStreamRequestSchema.field.fetchCount), access: accessTo(WorkerService.method.fetchBatch) },
@@ -125,7 +135,7 @@ const workerParts = [
 /** Returns the rule of a method. Each part of a frame needs the permission of the call that it replaces. */
 export function ruleOfMethod(method: DescMethod): Access {
   if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
-  const parts = [...workerParts.map(({ access }) => access), enqueueAccess];
+  const parts = [...workerParts.map(({ access }) => access), accessTo(WorkerService.method.enqueue)];
   return { ...accessTo(method), parts };
 }
 

@@ -20,8 +20,7 @@ import {
   type ValidRequest,
   Verb,
 } from "@corvo/protocol";
-import { accessOf, rejected, restExtensions, Turn } from "@corvo/transport";
-import { principalOf } from "../../auth/principal.js";
+import { rejected, Turn } from "@corvo/transport";
 import { calendar, calendarFault, neverRuns } from "../../cron/calendar.js";
 import { splitTimezone } from "../../cron/syntax.js";
 import { command } from "../../rpc/commands.js";
@@ -30,8 +29,6 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { timestamp } from "../../util/messages.js";
-
-const putAccess = accessOf(pb.ScheduleService.method.putSchedule, restExtensions);
 
 export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleService> => {
   const put = command(deps, pb.ScheduleService.method.putSchedule, {
@@ -57,8 +54,6 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
     },
     async declareSchedules(request, context) {
       const call = callOf(context);
-      if (request.takeOver && principalOf(call)?.identity.may(putAccess) === false)
-        throw deps.guard.denyPart(call, putAccess);
       const version = versionOf(request.schedules);
       const repeatAfterMs = limits.scheduleSetRepeatMs;
       // Every worker repeats its declaration, which must not cost a log entry each time.
