@@ -171,8 +171,9 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 	return err
 }
 
-// Cancel cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence.
-// If the job is running, its worker finds out with the next heartbeat at the latest.
+// Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+// failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
+// latest.
 //
 // jobID: The ID of the job.
 //
@@ -1131,9 +1132,8 @@ type CountJobsOptions struct {
 	Filter *JobFilter
 
 	// By is the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts
-	// once for each kind of hold that it has. If you omit this list, you get only the total. The list can have at
-	// most 8 items.
+	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
+	// list, you get only the total. The list can have at most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -2685,9 +2685,8 @@ type JobFilter struct {
 	// empty key matches jobs that use the limit without a key.
 	LimitKey *string
 
-	// HoldKind matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`.
-	// A bulk approval or rejection decides a job's first hold, so it considers only that one. The list can have at
-	// most 100 items.
+	// HoldKind matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
+	// That is the hold to which an approval or rejection applies by default. The list can have at most 100 items.
 	HoldKind []HoldKind
 
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
@@ -5933,7 +5932,7 @@ const (
 	// The job was retried, and may repeat the work of a child job that was held or rejected.
 	HoldKindDescendant HoldKind = "descendant"
 
-	// The job was retried from a step, and would repeat completed steps under an earlier approval.
+	// The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
 	HoldKindRepetition HoldKind = "repetition"
 )
 

@@ -78,11 +78,11 @@ it("finds, counts and previews jobs by their kinds of hold and by suspension", a
   expect(await found({ suspended: true })).toEqual([asks, both, waits, woken]);
   await rest.post("signals", { job_id: woken, name: "paid" });
   expect(await found({ suspended: false })).toEqual([woken, delayed, dead]);
-  expect(await found({ hold_kind: ["question"] })).toEqual([asks, both]);
+  expect(await found({ hold_kind: ["question"] })).toEqual([asks]);
   expect(await found({ hold_kind: ["operator", "rejected"] })).toEqual([both, woken]);
   const { counts } = (await rest.post("jobs/count", { filter: { queue }, by: ["hold_kind", "suspended"] })).json;
   expect(counts.map(Object.values).join(" ")).toBe(
-    "hold_kind,operator,2 hold_kind,question,2 suspended,false,3 suspended,true,3",
+    "hold_kind,operator,2 hold_kind,question,1 suspended,false,3 suspended,true,3",
   );
 
   // An approval would end the operator's hold on `both`, which the filter does not name.
@@ -213,4 +213,29 @@ it("applies the policies of default to a queue that is named like a class", asyn
   await rest.take(queue);
   await rest.post(`ack/${id}`, { agent_status: "continue" });
   expect((await rest.job(id)).state).toBe("held");
+});
+
+it("needs the permission to approve for a revision, which lets the job run", async () => {
+  await rest.post("auth/roles", { name: "rejecter", permissions: [{ resource: "jobs", actions: ["reject"] }] });
+  const { api_key } = (await rest.post("auth/keys", { name: "rejecter", role: "rejecter" })).json;
+  const rejecter = server.rest.with({ "x-api-key": api_key });
+  const id = await rest.add("revised");
+  await rest.post(`jobs/${id}/hold`);
+  expect((await rejecter.post(`jobs/${id}/reject`, { revise: true, payload: 9999 })).status).toBe(403);
+  expect((await rejecter.post(`jobs/${id}/reject`)).status).toBe(200);
+});
+
+it("limits how many tags the children of one request inherit, because merging them takes time", async () => {
+  await rest.add("tagged", { tags: Object.fromEntries(Array.from({ length: 300 }, (_, i) => [i, ""])) });
+  const { job_id, fence } = await rest.take("tagged");
+  const commit = async (count: number, more = {}) =>
+    (
+      await rest.post(`jobs/${job_id}/step`, {
+        fence,
+        validate_only: true,
+        jobs: Array(count).fill({ queue: "z", ...more }),
+      })
+    ).text;
+  expect(await commit(334)).toContain("Add at most 333 children");
+  expect(await commit(100, { chain: { steps: Array(4).fill({ queue: "z" }) } })).toContain("Use fewer steps");
 });

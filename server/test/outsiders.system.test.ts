@@ -2,7 +2,8 @@
 // outsider must not read that tenant's data, and must not change anything that the tenant can read.
 //
 // A request that is simply invalid would prove nothing, so the outsider sends requests that the server accepts from
-// the owner. If a new method has no such request, the test fails. Add its object to `populate`, or its fields to `samples`.
+// the owner, as far as a read or a dry run can show that. If a new method has no such request, the test fails. Add its
+// object to `populate`, or its fields to `samples`.
 
 import { type DescField, type DescMessage, fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
 import { LiveTopicSchema } from "@corvo/gen/corvo/v1/live_pb.js";

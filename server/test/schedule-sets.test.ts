@@ -90,7 +90,7 @@ test("a set takes over a schedule only on request, and then only the set changes
   const permissions = [{ resource: "schedule-sets", actions: ["write"] }];
   await call("POST", "/auth/roles", { name: "declarer", permissions }, admin);
   const declarer = as(await newKey({ name: "declarer", role: "declarer" }));
-  expect(await declare("a", {}, declarer)).toMatchObject({ reason: "WRONG_STATE", field: "schedules[0].name" });
+  expect(await declare("a", {}, declarer)).toMatchObject({ reason: "INVALID_VALUE", field: "schedules[0].name" });
   expect((await declare("a", { take_over: true }, declarer)).error).toContain("schedules:write is needed");
   expect(await declare("a", { take_over: true })).toMatchObject({ created: 0, updated: 1 });
   expect(await get("/schedules/own.a")).toMatchObject({ id, set: "own" });

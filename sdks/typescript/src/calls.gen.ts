@@ -1274,8 +1274,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If
-   * the job is running, its worker finds out with the next heartbeat at the latest.
+   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
+   * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
    *
    * @param jobId The ID of the job.
    *

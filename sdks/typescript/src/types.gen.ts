@@ -525,9 +525,8 @@ export interface JobFilter {
    */
   limitKey?: string;
   /**
-   * Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`. A bulk
-   * approval or rejection decides a job's first hold, so it considers only that one. The list can have at most
-   * 100 items.
+   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is
+   * the hold to which an approval or rejection applies by default. The list can have at most 100 items.
    */
   holdKind?: readonly HoldKind[];
   /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
@@ -2538,9 +2537,8 @@ export interface CountJobsOptions extends CallOptions {
   filter?: JobFilter;
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts
-   * once for each kind of hold that it has. If you omit this list, you get only the total. The list can have at
-   * most 8 items.
+   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this
+   * list, you get only the total. The list can have at most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */

@@ -59,7 +59,7 @@ const (
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
 	// The job was retried, and may repeat the work of a child job that was held or rejected.
 	HoldKind_HOLD_KIND_DESCENDANT HoldKind = 14
-	// The job was retried from a step, and would repeat completed steps under an earlier approval.
+	// The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
 	HoldKind_HOLD_KIND_REPETITION HoldKind = 15
 )
 

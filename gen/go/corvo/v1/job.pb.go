@@ -1550,7 +1550,7 @@ type RejectJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Sends the job back to its queue with a fresh set of attempts, instead of moving it to the `dead` state. You must
-	// also provide a new payload, a new checkpoint or a note.
+	// also provide a new payload, a new checkpoint or a note, and have the permission `jobs:approve`.
 	Revise bool `protobuf:"varint,120,opt,name=revise,proto3" json:"revise,omitempty"`
 	// A replacement payload, as JSON. It requires `revise`. If you omit it, the job keeps its payload.
 	PayloadJson string `protobuf:"bytes,121,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`

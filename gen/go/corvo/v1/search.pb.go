@@ -103,8 +103,8 @@ type SearchFilter struct {
 	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
 	// matches jobs that use the limit without a key.
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
-	// Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`. A bulk
-	// approval or rejection decides a job's first hold, so it considers only that one.
+	// Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is the
+	// hold to which an approval or rejection applies by default.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended     *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
@@ -463,7 +463,7 @@ type SearchJobsRequest struct {
 	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
 	// matches jobs that use the limit without a key.
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
-	// Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`.
+	// Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
@@ -1581,8 +1581,8 @@ type CountJobsRequest struct {
 	// Selects the jobs to count. By default all jobs are counted.
 	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts once for
-	// each kind of hold that it has. If you omit this list, you get only the total.
+	// `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this list, you
+	// get only the total.
 	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
 	// Counts only the field values that start with this text, which is useful for autocomplete.
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`

@@ -68,8 +68,8 @@ class JobService(Protocol):
 
     async def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-        is running, its worker finds out with the next heartbeat at the latest.
+        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -384,8 +384,8 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-        is running, its worker finds out with the next heartbeat at the latest.
+        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
         """
         return await self.execute_unary(
             request=request,
@@ -598,8 +598,8 @@ class JobServiceSync(Protocol):
 
     def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-        is running, its worker finds out with the next heartbeat at the latest.
+        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -912,8 +912,8 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-        is running, its worker finds out with the next heartbeat at the latest.
+        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
         """
         return self.execute_unary(
             request=request,

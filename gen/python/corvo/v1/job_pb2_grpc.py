@@ -127,8 +127,8 @@ class JobServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CancelJob(self, request, context):
-        """Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-        is running, its worker finds out with the next heartbeat at the latest.
+        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

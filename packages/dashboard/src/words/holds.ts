@@ -19,7 +19,7 @@ const titles: Readonly<Record<HoldKind, string>> = {
   [HoldKind.REJECTED]: "Rejected earlier",
   [HoldKind.IMPORTED]: "Held before its import",
   [HoldKind.DESCENDANT]: "Child job not approved",
-  [HoldKind.REPETITION]: "Repeats approved work",
+  [HoldKind.REPETITION]: "Repeats earlier work",
 };
 
 /** Describes a hold. A worker can write any reason, so the text starts with the kind, which only the server sets. */

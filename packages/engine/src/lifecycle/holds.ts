@@ -5,6 +5,7 @@
 // decision about the earlier ones is out of date.
 
 import { create } from "@bufbuild/protobuf";
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
@@ -103,9 +104,25 @@ export function addHold(s: State, row: number, content: NewHold): Hold {
   return hold;
 }
 
+export function isRejected(s: State, row: number): boolean {
+  return holdsOf(s, row).some(({ kind }) => kind === HoldKind.REJECTED);
+}
+
+/** Passes a rejection on to a child, so that a retry holds the child too. The caller must finish the child at once. */
+export function inheritRejection(s: State, row: number): void {
+  if (isRejected(s, row)) return;
+  const { id, holdsTotal } = nextHoldId(s, row);
+  const reason = "a reviewer has rejected the job's parent";
+  const hold = create(HoldSchema, { id, kind: HoldKind.REJECTED, reason, createdAt: timestamp(s.logTimeMs) });
+  saveHolds(s, row, [hold, ...holdsOf(s, row)], holdsTotal);
+}
+
 function countForAncestors(s: State, row: number, hold: Hold, added: 1 | -1): void {
   if (!rulesOf(s, hold).needsDecision) return;
-  for (const ancestor of ancestorsOf(s, row)) countDescendants(s, ancestor, "undecidedHolds", added);
+  // A hold from before an ancestor's retry is not in its count, so it must not cancel out a later one.
+  for (const ancestor of ancestorsOf(s, row))
+    if (added === 1 || timestampMs(hold.createdAt!) >= descendantsOf(s, ancestor).countedSinceMs)
+      countDescendants(s, ancestor, "undecidedHolds", added);
 }
 
 /** Emits the event `held`. Events outlive their job, so it names the step of a question instead of quoting it. */

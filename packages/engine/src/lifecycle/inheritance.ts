@@ -25,6 +25,7 @@ import {
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument, updateFacts } from "../core/document.js";
 import { perCommand } from "../core/feature.js";
+import { tagWorkOfStep } from "../core/limits.js";
 import { nanosOf, usdOf } from "../core/money.js";
 import { addOwnedRecord, oldestOwnedRecord } from "../core/owned-records.js";
 import { canAccess, findJob, fullQueueName, isVisible, liveJobRow } from "../core/resolve.js";
@@ -38,6 +39,8 @@ import { ownNameFor, queuesOf, type Tenant, tenantName } from "../core/tenant.js
 const keptAtEachEnd = 16;
 /** No budget has a longer target. */
 const targetCharsMax = 512;
+/** Merging a tag takes about 4 µs, so the children of one request can inherit only this many in total. */
+const inheritedTagsMax = 100_000;
 const normalPriority = 2;
 
 const request = new EnqueueRequestReader();
@@ -114,16 +117,18 @@ export const descendantsTable = defineTable({ kind: 55, owner: "job" });
 const descendants = new DescendantsReader();
 const encodedDescendants = new Writer(32);
 
-type Descendants = Pick<DescendantsReader, "costNanos" | "undecidedHolds">;
+type Total = "costNanos" | "undecidedHolds" | "approvals";
 
-export function descendantsOf(s: State, row: number): Descendants {
-  const { costNanos = 0, undecidedHolds = 0 } = oldestOwnedRecord(s, descendantsTable, row)?.read(descendants) ?? {};
-  return { costNanos, undecidedHolds };
+export function descendantsOf(s: State, row: number): Record<Total | "countedSinceMs", number> {
+  const record = oldestOwnedRecord(s, descendantsTable, row)?.read(descendants);
+  const { costNanos = 0, undecidedHolds = 0, countedSinceMs = 0, approvals = 0 } = record ?? {};
+  return { costNanos, undecidedHolds, countedSinceMs, approvals };
 }
 
 /** Adds to one of the totals that a job keeps of its descendants. */
-export function countDescendants(s: State, row: number, total: keyof Descendants, added: number): void {
+export function countDescendants(s: State, row: number, total: Total, added: number): void {
   const totals = descendantsOf(s, row);
+  if (total === "undecidedHolds" && totals[total] === 0) totals.countedSinceMs = s.logTimeMs;
   totals[total] = Math.max(0, totals[total] + added);
   encodeDescendants(encodedDescendants.reset(), totals);
   const record = oldestOwnedRecord(s, descendantsTable, row);
@@ -162,8 +167,9 @@ export class Inheritance {
   private readonly lineage: Lineage;
   private readonly encodedLineage: Uint8Array;
   private readonly namespace: number;
-  /** The bytes that the steps of the children's chains have inherited so far. */
+  /** The bytes and tags that the steps of the children's chains have inherited so far. */
   private chainBytes = 0;
+  private chainTags = 0;
 
   constructor(
     private readonly s: State,
@@ -190,7 +196,8 @@ export class Inheritance {
 
   /** Returns an error if this many children would inherit more than a request may contain. */
   sizeRefusal(children: number, field: string): Refusal | undefined {
-    const max = Math.floor(limits.messageBytesMax / (this.tagsJson.length + this.encodedLineage.length));
+    const bytes = this.tagsJson.length + this.encodedLineage.length;
+    const max = Math.floor(Math.min(limits.messageBytesMax / bytes, inheritedTagsMax / this.tags.size));
     if (children <= max) return undefined;
     const message = `Each child inherits the job's tags, which are too large for ${children} children at once. Add at most ${max} children at a time, or use smaller tags.`;
     return refuse("TOO_LARGE", message, { field });
@@ -215,7 +222,9 @@ export class Inheritance {
       if (typeof inherited === "string") return `in a step of its chain, ${inherited}`;
       putBytes(w, tag, inherited === options ? step : replaceField(step, ChainStepTag.options, inherited));
       this.chainBytes += inherited.length - options.length;
-      if (w.pos > Math.max(limits.chainBytesMax, chainEnd - chainStart) || this.chainBytes > limits.messageBytesMax)
+      this.chainTags += this.tags.size;
+      const isTooMuch = this.chainBytes > limits.messageBytesMax || this.chainTags > inheritedTagsMax;
+      if (isTooMuch || w.pos > Math.max(limits.chainBytesMax, chainEnd - chainStart))
         return "each step of its chain inherits the parent's tags, which makes the chain too large. Use fewer steps or smaller tags.";
     }
     if (chain.read(job, chainStart, chainEnd).raw) putInt32(w, ChainTag.raw, 1);
@@ -244,6 +253,7 @@ export class Inheritance {
 
   private withOwnTags(json: Uint8Array): Uint8Array | undefined {
     const own = tagFields(this.s, json);
+    this.s.work.tagWork += this.tags.size * tagWorkOfStep;
     return (
       own && encodeUtf8(`{${Array.from(new Map([...this.tags, ...own]).values(), ({ source }) => source).join()}}`)
     );

@@ -15,15 +15,7 @@ import { always } from "../core/hooks.js";
 import { assign, enter, leave } from "../core/lists.js";
 import { countJobMemory, replaceRequest } from "../core/memory.js";
 import { attachRecords, detachRecords } from "../core/owned-records.js";
-import {
-  createQueue,
-  findJob,
-  findQueue,
-  notFound,
-  queueRefusal,
-  tenantOfJob,
-  tenantOfQueue,
-} from "../core/resolve.js";
+import { createQueue, findJob, notFound, queueRefusal, tenantOfJob, tenantOfQueue } from "../core/resolve.js";
 import type { State } from "../core/state.js";
 import { replaceField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
@@ -179,15 +171,6 @@ function cancel(s: State, c: Command): Refusal | undefined {
   explainEvent(s, c);
   if (s.needsResponse) respondWithStatus(s.out, state === JobState.active ? "cancelling" : "cancelled");
   return undefined;
-}
-
-/**
- * Reports whether a job has left the queue to which it was added. Whoever controls its parent may have no access
- * to the new queue, so the parent must leave such a job alone.
- */
-export function wasMoved(s: State, row: number): boolean {
-  const { buf, queueStart, queueEnd } = s.readRequest(row, request);
-  return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
 const moveRequest = new MoveJobRequestReader();

@@ -64,7 +64,6 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     id: jobId(state.nowMs, seq),
     seq,
     queue: queue.name,
-    firstQueue: queue.name,
     state: "scheduled",
     payload: given.payload || "{}",
     priority: priorityOf(given.priority),

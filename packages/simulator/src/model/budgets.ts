@@ -230,6 +230,7 @@ function reservedIn(state: State, budget: Budget): number {
 }
 
 interface Exceeded {
+  isShared?: boolean;
   name: string;
   action: OnExceed;
 }
@@ -237,6 +238,7 @@ interface Exceeded {
 const limitOf = (kind: string, { namespace, scope, target, onExceed }: Budget): Exceeded => ({
   name: `${kind} ${namespace} ${scope} ${target}`,
   action: onExceed,
+  isShared: namespace === "" && scope !== "queue",
 });
 
 /** Returns the limits that a job would exceed by spending this amount, with or without all reservations. */

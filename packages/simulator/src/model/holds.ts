@@ -1,6 +1,6 @@
 // Holds in the model, and the decisions that people make about them.
 
-import { stillOverBudget } from "./budgets.js";
+import { exceededBy, stillOverBudget } from "./budgets.js";
 import type { CommandOf, Outcome } from "./command.js";
 import { withAncestors } from "./inheritance.js";
 import { joinLimits, unknownLimit } from "./limits.js";
@@ -13,6 +13,7 @@ export interface Hold {
   /** A `HoldKind` in lower case. */
   kind: string;
   reason: string;
+  createdMs?: number;
   step?: string;
   nanos?: number;
   /** The limits that the amount of a reservation exceeded. */
@@ -42,12 +43,12 @@ export function hold(state: State, job: Job, content: Omit<Hold, "id">): void {
   state.leaveLine(job);
   state.endLease(job);
   job.state = "held";
-  job.holds.unshift({ ...content, id: newHoldId(state, job) });
+  job.holds.unshift({ ...content, id: newHoldId(state, job), createdMs: state.nowMs });
   job.takesMerges = false;
   job.reservesFirst ||= content.kind === "reservation";
   if (isBudgetHold(job.holds[0])) state.budgetHeld.push(job);
   for (const ancestor of withAncestors(state, job).slice(0, -1)) {
-    if (needsDecision(job.holds[0])) ancestor.undecidedHolds++;
+    if (needsDecision(job.holds[0]) && ancestor.undecidedHolds++ === 0) ancestor.countedSinceMs = state.nowMs;
     ancestor.limitsDescendants ||= content.kind === "job_budget" || content.kind === "reservation";
   }
 }
@@ -55,7 +56,8 @@ export function hold(state: State, job: Job, content: Omit<Hold, "id">): void {
 function removeHold(state: State, job: Job, over: Hold): void {
   job.holds = job.holds.filter((one) => one !== over);
   for (const ancestor of withAncestors(state, job).slice(0, -1))
-    if (needsDecision(over) && ancestor.undecidedHolds > 0) ancestor.undecidedHolds--;
+    if (needsDecision(over) && ancestor.undecidedHolds > 0 && over.createdMs! >= ancestor.countedSinceMs!)
+      ancestor.undecidedHolds--;
 }
 
 /** Ends one hold. A job without other holds goes on waiting for its steps or its time, or becomes pending. */
@@ -78,6 +80,19 @@ export function restoreHolds(state: State, job: Job): void {
   job.undecidedHolds = 0;
 }
 
+/** Holds a retried job if it would duplicate an unfinished child, or use an approval for a second time. */
+export function holdRepetition(state: State, job: Job, before: Pick<Job, "state" | "steps">): void {
+  const removed = before.steps.filter((step) => !job.steps.includes(step));
+  const children = removed.flatMap((step) => (!step.detached && state.jobs.get(step.childJobId)) || []);
+  const isApproved = job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
+  const repeats =
+    before.state === "completed" || removed.some((step) => step.kind === "call" || step.state === "completed");
+  const holdFor = (reason: string): void => hold(state, job, { kind: "repetition", reason });
+  if (!children.every(ended))
+    holdFor("the job would call a child job again, although the earlier one has not finished");
+  else if (isApproved && repeats) holdFor("the job would repeat work without asking for approval again");
+}
+
 const refused = (reason: string, message?: string): Outcome => ({
   kind: "refused",
   code: reason === "NOT_FOUND" ? "not_found" : "failed_precondition",
@@ -98,6 +113,8 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const step = findStep(job, decided.step!)!;
     if (!holdId || verb === "revise") return refused("WRONG_STATE");
     if (isLate(state, step)) return refused("STALE_HOLD");
+    for (const ancestor of withAncestors(state, job).slice(0, -1))
+      ancestor.hasApprovedDescendant ||= verb === "approve";
     finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
   } else if (verb === "reject") reject(state, job, decided, note);
   else {
@@ -109,14 +126,20 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
 }
 
 function approve(state: State, job: Job, decided: Hold, holdId: string | undefined): Outcome | undefined {
-  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
-  if (unknown) return unknown;
-  if (decided.kind === "reservation") {
-    if (!holdId) return refused("WRONG_STATE");
-    job.approved = decided;
-  } else if (isBudgetHold(decided)) job.overruled = true;
+  if (decided.kind === "reservation" && !holdId) return refused("WRONG_STATE");
+  const refusal = releaseRefusal(state, job, decided);
+  if (refusal) return refusal;
+  if (decided.kind === "reservation") job.approved = decided;
+  else if (isBudgetHold(decided)) job.overruled = true;
   if (decided.kind === "failed_sequence") job.attempt = job.attemptsBefore = 0;
   return release(state, job, decided);
+}
+
+function releaseRefusal(state: State, job: Job, decided: Hold): Outcome | undefined {
+  if (decided.kind === "unknown_limit") return unknownLimit(state, job);
+  if (!isBudgetHold(decided) || state.allNamespaces) return undefined;
+  const isForbidden = exceededBy(state, job, decided.nanos || 1).some(({ isShared }) => isShared);
+  return isForbidden ? { kind: "refused", code: "permission_denied", reason: "FORBIDDEN" } : undefined;
 }
 
 function release(state: State, job: Job, decided: Hold): undefined {
@@ -139,11 +162,17 @@ function reject(state: State, job: Job, decided: Hold, note: string): void {
 function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revise">): Outcome | undefined {
   const { payload, checkpoint, note, fromStep } = command;
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
-  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
-  if (unknown) return unknown;
+  const refusal = releaseRefusal(state, job, decided);
+  if (refusal) return refusal;
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
+  const from = findStep(job, fromStep ?? "");
+  const kept = job.steps.filter((step) => step !== from && step.afterVersion < (from?.finishedVersion || Infinity));
+  const usesOldInput = kept.some(
+    (step) => step.kind === "call" && (step.state === "open" || job.hasApprovedDescendant),
+  );
+  if ((payload || checkpoint) && !command.fromStart && usesOldInput) return refused("WRONG_STATE");
   if (payload) job.payload = payload;
   if (checkpoint) job.checkpoint = checkpoint;
   job.note = note;

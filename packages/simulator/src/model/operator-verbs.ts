@@ -4,13 +4,13 @@ import { releaseSoon } from "./budgets.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
-import { type Hold, hold, needsDecision, restoreHolds } from "./holds.js";
+import { type Hold, hold, holdRepetition, isBudgetHold, needsDecision, restoreHolds } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { type Job, priorityOf, type State } from "./state.js";
-import { findStep, inOrderOfChange, rewindSteps } from "./steps.js";
+import { findStep, rewindSteps } from "./steps.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -28,7 +28,7 @@ type PlainVerb = Exclude<JobVerb, "approve" | "reject">;
 /** Says despite which holds a command treats a held job like a scheduled one. */
 const despite: Partial<Record<PlainVerb, (one: Hold) => boolean>> = {
   retry: ({ kind }) => kind === "question",
-  cancel: ({ kind }) => kind === "question" || kind === "failed_sequence",
+  cancel: (one) => one.kind === "question" || one.kind === "failed_sequence" || isBudgetHold(one),
   hold: (one) => !needsDecision(one),
 };
 
@@ -70,14 +70,10 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
   if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   if (joinsLimits) joinLimits(state, job);
-  const work = job.steps.filter((step) => step.state === "completed" && step.kind !== "wait");
-  if (ended(job) && verb !== "delete") rewindSteps(job, command);
+  const before = joinsLimits && { state: job.state, steps: job.steps };
+  if (before) rewindSteps(job, command);
   const status = steps[command.verb](state, job);
-  const approval = inOrderOfChange(job.steps).findLast(({ approved }) => approved);
-  if (approval && work.some((step) => !job.steps.includes(step))) {
-    const reason = `the job would repeat completed steps without asking again in step "${approval.name}"`;
-    hold(state, job, { kind: "repetition", reason });
-  }
+  if (before) holdRepetition(state, job, before);
   return { kind: "done", status };
 }
 

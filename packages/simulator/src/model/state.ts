@@ -43,8 +43,6 @@ export interface Job {
   /** Jobs are numbered from 1 in the order of their creation. */
   seq: number;
   queue: string;
-  /** The queue to which the job was added. */
-  firstQueue: string;
   state: JobState;
   payload: string;
   /** The highest priority is 0, and the lowest is 9. */
@@ -116,6 +114,10 @@ export interface Job {
   descendantCostNanos: number;
   /** How many holds of its descendants needed a decision, and were not approved. */
   undecidedHolds: number;
+  /** When that number last rose from 0. */
+  countedSinceMs?: number;
+  /** Whether a question of one of its descendants was approved. */
+  hasApprovedDescendant?: boolean;
   /** Whether a per-job limit or a reservation has held one of its descendants. */
   limitsDescendants?: boolean;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */

@@ -3,7 +3,7 @@
 
 import { charge, reservedBy } from "./budgets.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
-import { isQuestion, questionHold } from "./holds.js";
+import { isQuestion, newHoldId, questionHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { ended, type JobOutcome } from "./workflows.js";
@@ -33,7 +33,7 @@ export function changeStep(state: State, job: Job, step: Step, change: Partial<S
   if (!isOpen(step)) Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version });
 }
 
-export const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
+const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
 
 /** Finishes a step and the waits for it, and resumes the job if it has been waiting for that. */
 export function finishStep(state: State, job: Job, step: Step, outcome: Partial<Step>): void {
@@ -85,15 +85,23 @@ export function forfeitReservations(state: State, job: Job): void {
     });
 }
 
-/** Cancels a job's open steps, and at the end of the command their children, unless these are detached or moved. */
+/** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
 export function closeSteps(state: State, job: Job, among = job.steps): void {
+  const isRejected = ({ holds }: Job): boolean => holds.some(({ kind }) => kind === "rejected");
+  const wasRejected = isRejected(job);
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
     if (step.kind !== "call" || step.detached) continue;
     state.endings.push(() => {
       const child = state.jobs.get(step.childJobId);
-      if (!child || ended(child) || child.queue !== child.firstQueue) return;
+      if (!child || ended(child)) return;
+      if (wasRejected && !isRejected(child))
+        child.holds.unshift({
+          id: newHoldId(state, child),
+          kind: "rejected",
+          reason: "a reviewer has rejected the job's parent",
+        });
       child.releaseReason = "its parent no longer waits for it";
       cancelJob(state, child);
     });

@@ -647,8 +647,7 @@ class SearchBase(Calls):
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
                 `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately, and a job counts once for each kind of hold that it has. If you omit this list, you
-                get only the total. The list can have at most 8 items.
+                separately. If you omit this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -1546,8 +1545,9 @@ class ClientBase(Calls):
         await self._change(request, job_pb2.RetryJobResponse, request_id)
 
     async def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If
-        the job is running, its worker finds out with the next heartbeat at the latest.
+        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
+        the latest.
 
         Args:
             job_id: The ID of the job.
@@ -2484,8 +2484,7 @@ class SyncSearchBase(SyncCalls):
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
                 `sequence`, `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted
-                separately, and a job counts once for each kind of hold that it has. If you omit this list, you
-                get only the total. The list can have at most 8 items.
+                separately. If you omit this list, you get only the total. The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -3114,8 +3113,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, request_id=request_id))
 
     def cancel(self, job_id: str, *, note: str | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If
-        the job is running, its worker finds out with the next heartbeat at the latest.
+        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
+        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
+        the latest.
 
         Args:
             job_id: The ID of the job.

@@ -836,9 +836,9 @@ class JobFilter:
         limit_name: Matches jobs that use the limit with this name.
         limit_key: Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not
             name one. An empty key matches jobs that use the limit without a key.
-        hold_kind: Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or
-            `budget`. A bulk approval or rejection decides a job's first hold, so it considers only that one. The
-            list can have at most 100 items.
+        hold_kind: Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or
+            `budget`. That is the hold to which an approval or rejection applies by default. The list can have at
+            most 100 items.
         suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
             only the other jobs.
     """

@@ -312,8 +312,12 @@ type Descendants struct {
 	CostNanos float64 `protobuf:"fixed64,1,opt,name=cost_nanos,json=costNanos,proto3" json:"cost_nanos,omitempty"`
 	// How many of their holds needed a decision, and were not approved.
 	UndecidedHolds uint32 `protobuf:"varint,2,opt,name=undecided_holds,json=undecidedHolds,proto3" json:"undecided_holds,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The log time at which `undecided_holds` last rose from 0. It does not include older holds.
+	CountedSinceMs float64 `protobuf:"fixed64,3,opt,name=counted_since_ms,json=countedSinceMs,proto3" json:"counted_since_ms,omitempty"`
+	// How many of their questions were approved.
+	Approvals     uint32 `protobuf:"varint,4,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Descendants) Reset() {
@@ -356,6 +360,20 @@ func (x *Descendants) GetCostNanos() float64 {
 func (x *Descendants) GetUndecidedHolds() uint32 {
 	if x != nil {
 		return x.UndecidedHolds
+	}
+	return 0
+}
+
+func (x *Descendants) GetCountedSinceMs() float64 {
+	if x != nil {
+		return x.CountedSinceMs
+	}
+	return 0
+}
+
+func (x *Descendants) GetApprovals() uint32 {
+	if x != nil {
+		return x.Approvals
 	}
 	return 0
 }
@@ -1053,11 +1071,13 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\rapproved_step\x185 \x01(\fR\fapprovedStep\x12%\n" +
 	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
 	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
-	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits:\x06\x9a\xb5\x18\x02\b\x01\"]\n" +
+	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x01\n" +
 	"\vDescendants\x12\x1d\n" +
 	"\n" +
 	"cost_nanos\x18\x01 \x01(\x01R\tcostNanos\x12'\n" +
-	"\x0fundecided_holds\x18\x02 \x01(\rR\x0eundecidedHolds:\x06\x9a\xb5\x18\x02\b\x01\"0\n" +
+	"\x0fundecided_holds\x18\x02 \x01(\rR\x0eundecidedHolds\x12(\n" +
+	"\x10counted_since_ms\x18\x03 \x01(\x01R\x0ecountedSinceMs\x12\x1c\n" +
+	"\tapprovals\x18\x04 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"0\n" +
 	"\bHoldList\x12$\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\"y\n" +
 	"\aLineage\x12\x1c\n" +

@@ -55,8 +55,8 @@ type JobServiceClient interface {
 	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
 	// held again.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-	// is running, its worker finds out with the next heartbeat at the latest.
+	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(ctx context.Context, in *CancelJobRequest, opts ...grpc.CallOption) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
 	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
@@ -216,8 +216,8 @@ type JobServiceServer interface {
 	// holds its unique key. A job that was rejected, or that finished while it or a child job was waiting for a decision, is
 	// held again.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-	// is running, its worker finds out with the next heartbeat at the latest.
+	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
 	CancelJob(context.Context, *CancelJobRequest) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
 	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.

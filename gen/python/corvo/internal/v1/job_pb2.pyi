@@ -70,9 +70,13 @@ class Descendants(_message.Message):
     __slots__ = ()
     COST_NANOS_FIELD_NUMBER: _ClassVar[int]
     UNDECIDED_HOLDS_FIELD_NUMBER: _ClassVar[int]
+    COUNTED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    APPROVALS_FIELD_NUMBER: _ClassVar[int]
     cost_nanos: float
     undecided_holds: int
-    def __init__(self, cost_nanos: _Optional[float] = ..., undecided_holds: _Optional[int] = ...) -> None: ...
+    counted_since_ms: float
+    approvals: int
+    def __init__(self, cost_nanos: _Optional[float] = ..., undecided_holds: _Optional[int] = ..., counted_since_ms: _Optional[float] = ..., approvals: _Optional[int] = ...) -> None: ...
 
 class HoldList(_message.Message):
     __slots__ = ()

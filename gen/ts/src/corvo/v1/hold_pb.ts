@@ -193,7 +193,7 @@ export enum HoldKind {
   DESCENDANT = 14,
 
   /**
-   * The job was retried from a step, and would repeat completed steps under an earlier approval.
+   * The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
    *
    * @generated from enum value: HOLD_KIND_REPETITION = 15;
    */

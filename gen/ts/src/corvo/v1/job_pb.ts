@@ -953,7 +953,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
 
   /**
    * Sends the job back to its queue with a fresh set of attempts, instead of moving it to the `dead` state. You must
-   * also provide a new payload, a new checkpoint or a note.
+   * also provide a new payload, a new checkpoint or a note, and have the permission `jobs:approve`.
    *
    * @generated from field: bool revise = 120;
    */
@@ -1421,8 +1421,8 @@ export const JobService: GenService<{
     output: typeof RetryJobResponseSchema;
   },
   /**
-   * Cancels a pending, scheduled, retrying or active job, or a failed job that is holding up its sequence. If the job
-   * is running, its worker finds out with the next heartbeat at the latest.
+   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
+   * sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
    *
    * @generated from rpc corvo.v1.JobService.CancelJob
    */

@@ -274,8 +274,8 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
   limitKey?: string | undefined;
 
   /**
-   * Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`. A bulk
-   * approval or rejection decides a job's first hold, so it considers only that one.
+   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is the
+   * hold to which an approval or rejection applies by default.
    *
    * @generated from field: repeated string hold_kind = 107;
    */
@@ -541,7 +541,7 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   limitKey?: string | undefined;
 
   /**
-   * Matches held jobs that have a hold of any of these kinds, such as `question`, `policy` or `budget`.
+   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
    *
    * @generated from field: repeated string hold_kind = 107;
    */
@@ -1122,8 +1122,8 @@ export type CountJobsRequest = Message<"corvo.v1.CountJobsRequest"> & {
 
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately, and a job counts once for
-   * each kind of hold that it has. If you omit this list, you get only the total.
+   * `hold_kind`, `suspended`, `tags.KEY` or `payload.PATH`. Each field is counted separately. If you omit this list, you
+   * get only the total.
    *
    * @generated from field: repeated string by = 2;
    */

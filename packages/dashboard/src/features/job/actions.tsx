@@ -19,14 +19,14 @@ import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
 import { RetryDialog, SignalDialog } from "../steps/step-actions.js";
 
 const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
-const allowAnotherHold = [
+const allowCancel = [
   HoldKind.QUESTION,
   HoldKind.BUDGET,
   HoldKind.JOB_BUDGET,
   HoldKind.RESERVATION,
   HoldKind.FAILED_SEQUENCE,
-  HoldKind.UNKNOWN_LIMIT,
 ];
+const allowAnotherHold = [...allowCancel, HoldKind.UNKNOWN_LIMIT];
 
 /** A job's actions: buttons for the most common ones, and menu items for the rest. */
 export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[]) {
@@ -69,7 +69,7 @@ export function useJobActions(onDeleted: () => void, steps: readonly StepRecord[
           Hold
         </ActionButton>
       )}
-      {!isFinished(state) && holds.every(isQuestion) && (
+      {!isFinished(state) && holds.every(({ kind }) => allowCancel.includes(kind)) && (
         <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id)}>
           Cancel
         </ActionButton>

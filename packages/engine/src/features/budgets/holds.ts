@@ -2,6 +2,7 @@
 // reviewed, a thousand per tick, whenever a budget changes or a new day begins. A person can also approve it earlier.
 
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { refuse } from "@corvo/protocol";
 import { isWorkSpent } from "../../core/command.js";
 import { updateFacts } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
@@ -24,7 +25,7 @@ import {
   queueVerdict,
   spentBudgetReason,
 } from "./budgets.js";
-import { spendingLimits } from "./reservations.js";
+import { isShared, spendingLimits } from "./reservations.js";
 
 /** Marks the jobs that are in `holdTable`. */
 export const heldByBudget = jobFlag(7);
@@ -47,6 +48,15 @@ export const reviewTable = defineTable({
 });
 
 const common: Omit<HoldRules, "kind"> = {
+  allowsCancel: true,
+  admitRelease(s, row, { amountUsd }) {
+    if (s.tenant.allNamespaces) return undefined;
+    const nanos = Math.max(1, nanosOf(amountUsd));
+    const exceeded = spendingLimits(s, row).filter(({ spent, max }) => spent + nanos > max);
+    if (!exceeded.some(({ budget }) => budget && isShared(budget))) return undefined;
+    const message = `Job "${s.jobId(row)}" exceeds a budget that all namespaces share. Only an admin of the "default" namespace can overrule it, by approving the job without selecting a namespace.`;
+    return refuse("FORBIDDEN", message);
+  },
   added(s, row, { kind }) {
     s.jobs.setFlag(row, kind === HoldKind.RESERVATION ? heldByBudget | reservesFirst : heldByBudget);
     if (kind !== HoldKind.BUDGET) for (const one of ancestorsOf(s, row)) s.jobs.setFlag(one, limitsDescendants);

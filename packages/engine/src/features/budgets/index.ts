@@ -260,9 +260,10 @@ function requestedBudget(s: State, request: SetBudgetRequest | DeleteBudgetReque
   if (scope !== "queue" || target === "") return { scope, target, namespace };
   if (namespace !== defaultNamespace)
     return { scope, target: target.startsWith(prefix) ? target : prefix + target, namespace };
-  return namespaceIn(target) !== ""
+  const own = target.startsWith(prefix) ? target.slice(prefix.length) : target;
+  return namespaceIn(own) !== ""
     ? refuse("FORBIDDEN", `queue "${target}" is in another namespace`, { field: "target" })
-    : { scope, target, namespace };
+    : { scope, target: own, namespace };
 }
 
 function shardedBudgetRefusal(s: State, request: SetBudgetRequest | DeleteBudgetRequest): Refusal | undefined {

@@ -136,7 +136,7 @@ function dailyLimits(s: State, row: number, budget: BudgetRow): SpendingLimit[] 
   return [daily, { ...daily, kind: "share", max: max / 4, spent: Math.max(0, spent - max / 2) / 2, reserved: own }];
 }
 
-function isShared(budget: BudgetRow): boolean {
+export function isShared(budget: BudgetRow): boolean {
   const { scope, namespace } = budgetKey(budget);
   return namespace === "" && scope !== "queue";
 }

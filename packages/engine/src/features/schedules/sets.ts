@@ -119,8 +119,8 @@ function checkSchedules(
         `The schedule ${quoted(name)} is declared twice. Give each schedule its own name.`,
         { field },
       );
-    const taken = known === undefined || members.has(known.serial) ? undefined : whyTaken(known, request.takeOver);
-    if (taken !== undefined) return refuse("WRONG_STATE", `The schedule ${quoted(name)} ${taken}`, { field });
+    const taken = known && !members.has(known.serial) ? takenRefusal(known, request.takeOver, field) : undefined;
+    if (taken !== undefined) return taken;
     existing.set(name, known);
   }
   const rows = [...existing.values()];
@@ -136,12 +136,18 @@ function checkSchedules(
   );
 }
 
-/** Returns why an existing schedule cannot join a set, as the end of a sentence about the schedule. */
-function whyTaken(schedule: ScheduleRow, takeOver: boolean): string | undefined {
-  const { set } = parseContent(schedule.bytes);
-  if (set !== "") return `already belongs to the set ${quoted(set)}. Rename the schedule, or remove it from that set.`;
-  if (takeOver) return undefined;
-  return 'already exists outside this set. Use another name, delete that schedule, or move it into the set with "take_over" (`corvo schedule declare --take-over`).';
+/**
+ * Returns why an existing schedule cannot join a set. Workers retry after `WRONG_STATE`, because the other set may give the
+ * schedule up in the same deploy. The other error stops a new worker, because it does not go away by itself.
+ */
+function takenRefusal({ key, bytes }: ScheduleRow, takeOver: boolean, field: string): Refusal | undefined {
+  const { set } = parseContent(bytes);
+  if (set !== "") {
+    const message = `The schedule ${quoted(key)} already belongs to the set ${quoted(set)}. Rename the schedule, or remove it from that set.`;
+    return refuse("WRONG_STATE", message, { field });
+  }
+  const message = `The schedule ${quoted(key)} already exists outside this set. Use another name, delete that schedule, or declare the whole set with "take_over" (--take-over).`;
+  return takeOver ? undefined : refuse("INVALID_VALUE", message, { field });
 }
 
 /** Deletes a set with its schedules. Their jobs stay. */

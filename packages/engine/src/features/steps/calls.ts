@@ -15,18 +15,19 @@ import { defer } from "../../core/command.js";
 import { type DocumentEdit, readDocument, updateFacts } from "../../core/document.js";
 import { perEntry } from "../../core/feature.js";
 import { writtenBytesMax } from "../../core/limits.js";
-import { findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { canAccess, findJob, findQueue, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, noBytes, replaceField, textOf } from "../../core/tables/bytes.js";
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
+import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
+import { inheritRejection, isRejected } from "../../lifecycle/holds.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
-import { wasMoved } from "../../lifecycle/job-commands.js";
 import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
@@ -170,9 +171,11 @@ function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): S
   return failed("TOO_LARGE", `With the child's result, the job's steps would exceed ${limits.stepsBytesMax} bytes.`);
 }
 
-/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached or moved. */
+/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
 export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
   const { s, journal } = run;
+  const { tenant } = s;
+  const rejected = isRejected(s, run.row);
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
   for (const step of among) {
     if (!step.isOpen) continue;
@@ -180,24 +183,34 @@ export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): 
     changeStep(run, step, { state: StepState.CANCELLED });
     const { childSeq, namespace } = step;
     if (childSeq !== 0 && !readStep(step).detached)
-      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq) });
+      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant, rejected) });
   }
 }
 
 /** A tree of children can have any size, so one entry cancels only this much of it, and leaves the rest to timers. */
 const cancelBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
 
-function cancelNowOrLater(s: State, seq: number): void {
+function cancelNowOrLater(s: State, seq: number, caller: Tenant, rejected: boolean): void {
   const row = liveJobRow(s, seq);
-  if (row === -1) return;
+  if (row === -1 || wasMovedOutOfReach(s, row, caller)) return;
+  if (caller.inScope !== undefined) s.tenant = caller; // The same then applies to the child's own children.
   const budget = cancelBudget(s);
   const journal = findJournal(s, row);
   budget.bytes -= textBytes(s, row) + (journal ? journal.size + journal.steps * workOfRow : 0);
-  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq);
-  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, dueMs: Math.max(1, s.logTimeMs) });
+  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq, rejected);
+  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, rejected, dueMs: Math.max(1, s.logTimeMs) });
 }
 
-export function cancelOrphan(s: State, seq: number): void {
+/** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
+function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
+  if (canAccess(caller, s.queueOfJob(row))) return false;
+  const { buf, queueStart, queueEnd } = s.readRequest(row, request);
+  return findQueue(s, buf, queueStart, queueEnd) !== s.queueOfJob(row);
+}
+
+export function cancelOrphan(s: State, seq: number, rejected: boolean): void {
   const row = liveJobRow(s, seq);
-  if (row !== -1 && isVisible(s, row) && !wasMoved(s, row)) cancelJob(s, row, "its parent no longer waits for it");
+  if (row === -1 || !isVisible(s, row)) return;
+  if (rejected) inheritRejection(s, row);
+  cancelJob(s, row, "its parent no longer waits for it");
 }

@@ -49,7 +49,7 @@ export const steps = defineFeature({
   timers: [
     onTimer(stepTable, timeOut),
     onTimer(orphanTable, (s, orphan) => {
-      cancelOrphan(s, orphan.seq);
+      cancelOrphan(s, orphan.seq, orphan.rejected);
       orphan.remove();
     }),
   ],

@@ -7,6 +7,7 @@ import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { HoldRules } from "../../core/hold-rules.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { announceDecision, staleHold } from "../../lifecycle/decisions.js";
+import { ancestorsOf, countDescendants } from "../../lifecycle/inheritance.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { isInTime, oldestWait } from "./listeners.js";
 import { findStep, hasRoom, nameOf, readStep } from "./records.js";
@@ -28,6 +29,7 @@ export const questionRules: HoldRules = {
     if (!isInTime(run, wait)) return staleHold(s.jobId(row), hold.id);
     if (note.length > 0 && !hasRoom(run, note.length)) return journalFull(s, row, "note");
     announceDecision(s, row, hold, approved ? "approved" : "rejected", note);
+    if (approved) for (const ancestor of ancestorsOf(s, row)) countDescendants(s, ancestor, "approvals", 1);
     const { actor } = s.events;
     finishStep(run, wait, { state: StepState.COMPLETED, trigger: WaitTrigger.ANSWER, approved, actor, note });
     return undefined;

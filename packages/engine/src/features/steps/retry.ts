@@ -8,12 +8,14 @@ import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
+import { findJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { holdLater } from "../../lifecycle/holds.js";
+import { descendantsOf } from "../../lifecycle/inheritance.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps } from "./calls.js";
@@ -54,10 +56,27 @@ export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefi
 export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
   const run = findRun(s, row);
-  if (fromStep !== "") return findStep(run, fromStep) ? undefined : noSuchStep(s.jobId(row), fromStep);
-  if (!hasNewInput || fromStart || keepSteps || !run?.journal.steps) return undefined;
+  if (fromStep !== "" && !findStep(run, fromStep)) return noSuchStep(s.jobId(row), fromStep);
+  if (!hasNewInput || fromStart || !run?.journal.steps) return undefined;
+  if (fromStep !== "" || keepSteps) return keptCallRefusal(run, fromStep);
   const message = `Job "${s.jobId(row)}" has recorded steps, which may depend on its old payload or checkpoint. Choose which steps run again with "from_step" or "from_start", or set "keep_steps".`;
   return refuse("REQUIRED", message, { field: "from_step" });
+}
+
+/** A job with new input cannot keep a child that is still working on the old input, or that may have got it approved. */
+function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | undefined {
+  const steps = stepsOf(s, journal).map(({ bytes }) => bytes);
+  const isRepeated = fromStep === "" ? () => false : selectFrom(steps, fromStep);
+  const { approvals } = descendantsOf(s, row);
+  for (const bytes of steps) {
+    const r = record.read(bytes);
+    const isOpen = r.state === StepState.OPEN;
+    if (r.kind !== StepKind.CALL || isRepeated(r) || !(isOpen || approvals > 0)) continue;
+    const problem = isOpen ? "is still working on" : "may have got an approval for";
+    const message = `The child job of step ${quoted(nameOf(r))} ${problem} the old payload or checkpoint. Run that step again with "from_step" or "from_start", or reject the job and enqueue a new one.`;
+    return refuse("WRONG_STATE", message, { field: "from_step" });
+  }
+  return undefined;
 }
 
 function noSuchStep(id: string, fromStep: string): Refusal {
@@ -93,36 +112,52 @@ function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boole
   return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
 }
 
-/**
- * Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. An
- * approval covers the work only once, so the job is held if it keeps an approval and repeats completed work.
- */
+/** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
   if ((job.jobFlags & usesSteps) === 0) return;
   const steps = archivedOwnedRecords(stepTable, job);
   const isRepeated = selectRepeated(s, job, steps);
   const run = findOrAddRun(s, row);
   const removed = new Set<string>();
-  let approval: string | undefined;
-  let repeatsWork = false;
   for (const bytes of steps) {
     const r = record.read(bytes);
     if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
-      if (r.approved) approval = nameOf(r);
       run.journal.version = r.finishedVersion;
       insertStep(run, nameOf(r), bytes);
       continue;
     }
     removed.add(nameOf(r));
-    repeatsWork ||= r.state === StepState.COMPLETED && r.kind !== StepKind.WAIT;
     const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
     if (r.trigger === WaitTrigger.SIGNAL) returnSignal(run, r);
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  if (approval === undefined || !repeatsWork) return;
-  const reason = `the job would repeat completed steps without asking again in step ${quoted(approval)}`;
-  holdLater(s, row, { kind: HoldKind.REPETITION, reason });
+  const reason = whyReviewRetry(run, steps, removed, job.state === JobState.completed);
+  if (reason !== undefined) holdLater(s, row, { kind: HoldKind.REPETITION, reason });
+}
+
+/**
+ * Returns why a retry needs a reviewer's consent. An approval covers its work only once, even if a child has asked for
+ * it. A call that runs again starts a new child, so it repeats whatever the old child has done or is still doing.
+ */
+function whyReviewRetry(
+  { s, row }: Run,
+  steps: Uint8Array[],
+  removed: ReadonlySet<string>,
+  hasCompleted: boolean,
+): string | undefined {
+  const { approvals } = descendantsOf(s, row);
+  let keepsApproval = false;
+  let repeatsWork = hasCompleted;
+  for (const bytes of steps) {
+    const r = record.read(bytes);
+    const isCall = r.kind === StepKind.CALL;
+    if (!removed.has(nameOf(r))) keepsApproval ||= r.approved || (isCall && approvals > 0);
+    else if (isCall && !r.detached && findJob(s, bytes, r.childJobIdStart, r.childJobIdEnd) >= 0)
+      return "the job would call a child job again, although the earlier one has not finished";
+    else repeatsWork ||= isCall || r.state === StepState.COMPLETED;
+  }
+  return keepsApproval && repeatsWork ? "the job would repeat work without asking for approval again" : undefined;
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */

@@ -66,7 +66,13 @@ export const listenerTable = defineTable({ kind: 28, owner: "namespace", numbers
 export type Topic = `signal:${string}` | `step:${string}` | "answer";
 
 /** The children that still have to be cancelled because their parent has finished. Their timers are already due. */
-export const orphanTable = defineTable({ kind: 29, owner: "namespace", relativeTimers: true, numbers: ["seq"] });
+export const orphanTable = defineTable({
+  kind: 29,
+  owner: "namespace",
+  relativeTimers: true,
+  numbers: ["seq"],
+  flags: ["rejected"],
+});
 
 /** An unfinished job together with its journal. */
 export interface Run {

@@ -302,7 +302,7 @@ function webhookOwner({ tenant }: State, given: SetWebhookRequest, known: Webhoo
     const message = `The webhook "${given.id}" belongs to one namespace, and an update cannot change that. Create a new webhook for all namespaces.`;
     return refuse("INVALID_VALUE", message, { field: "all_namespaces" });
   }
-  const foreign = given.queues.find((queue) => namesOtherNamespace(tenant, queue));
+  const [foreign] = given.queues.filter((queue) => namesOtherNamespace(tenant, queue));
   if (owner !== 0 || foreign === undefined) return owner;
   const message = `The queue "${foreign}" is in another namespace than the webhook. Create a webhook in that namespace, or one with "all_namespaces".`;
   return refuse("INVALID_VALUE", message, { field: "queues" });

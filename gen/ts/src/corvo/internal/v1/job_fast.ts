@@ -718,6 +718,8 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
 export class DescendantsReader extends Reader {
   costNanos = -0;
   undecidedHolds = -0;
+  countedSinceMs = -0;
+  approvals = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -726,6 +728,8 @@ export class DescendantsReader extends Reader {
     this.hasUnknown = false;
     this.costNanos = 0;
     this.undecidedHolds = 0;
+    this.countedSinceMs = 0;
+    this.approvals = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -766,6 +770,30 @@ export class DescendantsReader extends Reader {
           }
           break;
         }
+        case 3: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          if (end - pos < 8) truncated(pos);
+          this.countedSinceMs = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.approvals = b;
+          } else {
+            this.pos = pos;
+            this.approvals = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -778,18 +806,24 @@ export class DescendantsReader extends Reader {
 export const DescendantsTag = {
   costNanos: 9,
   undecidedHolds: 16,
+  countedSinceMs: 25,
+  approvals: 32,
 } as const;
 
 /** What `encodeDescendants` writes. What is absent or zero is not written. */
 export interface DescendantsInit {
   costNanos?: number;
   undecidedHolds?: number;
+  countedSinceMs?: number;
+  approvals?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.Descendants, without a length before them. */
 export function encodeDescendants(w: Writer, init: DescendantsInit): void {
   if (init.costNanos !== undefined && (init.costNanos !== 0 || Object.is(init.costNanos, -0))) putDouble(w, 9, init.costNanos);
   if (init.undecidedHolds !== undefined && init.undecidedHolds !== 0) putUint32(w, 16, init.undecidedHolds);
+  if (init.countedSinceMs !== undefined && (init.countedSinceMs !== 0 || Object.is(init.countedSinceMs, -0))) putDouble(w, 25, init.countedSinceMs);
+  if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 32, init.approvals);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */
