@@ -144,7 +144,7 @@ export const more: readonly CliRow[] = [
     command: "schedule declare, delete-set",
     cases: [
       {
-        line: `schedule declare {queue} '{"schedules":[{"name":"{queue}","cron":"@daily","job":{"queue":"q"}}]}'`,
+        line: `schedule declare {queue} '{"schedules":[{"name":"{queue}","cron":"@daily","job":{"queue":"q"}}]}' --take-over`,
         given: aSchedule,
         out: "Set {queue} declared: 0 created, 1 updated, 0 deleted\n",
       },

@@ -56,6 +56,7 @@ export function factsIn(d: JobDocumentReader) {
     holdsIndex: d.holdsIndex,
     approvedStep: copy(d.approvedStepStart, d.approvedStepEnd),
     approvedNanos: d.approvedNanos,
+    approvals: d.approvals,
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),

@@ -19,7 +19,7 @@ export interface HoldRules {
   /** Reports whether the cause of a hold that ends by itself is still there. A retry then brings the hold back. */
   stillApplies?(s: State, row: number, hold: Hold): boolean;
   /** Returns why the hold cannot be approved or revised yet. */
-  admitRelease?(s: State, row: number, hold: Hold): Refusal | undefined;
+  admitRelease?(s: State, row: number, hold: Hold, decision: Decision): Refusal | undefined;
   /** The job has got the hold. */
   added?(s: State, row: number, hold: Hold): void;
   /** The hold has been removed, and the job's state is still `held`. This does not run when a job finishes. */

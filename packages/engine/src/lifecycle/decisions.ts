@@ -131,7 +131,7 @@ export function announceDecision(s: State, row: number, hold: Hold, decision: De
 }
 
 function approve(s: State, row: number, hold: Hold, note: Uint8Array): Refusal | undefined {
-  const refusal = rulesOf(s, hold).admitRelease?.(s, row, hold);
+  const refusal = rulesOf(s, hold).admitRelease?.(s, row, hold, "approved");
   if (refusal !== undefined) return refusal;
   removeHold(s, row, hold, "approved");
   announceDecision(s, row, hold, "approved", note);
@@ -197,5 +197,5 @@ function revisionRefusal(s: State, row: number, hold: Hold, note: Uint8Array, re
     const message = "To send a job back for revision, include a new payload, a new checkpoint or a note.";
     return refuse("REQUIRED", message, { field: "revise" });
   }
-  return admitRelease?.(s, row, hold) ?? s.hooks.admitRevision.first(always, s, row, revision);
+  return admitRelease?.(s, row, hold, "revised") ?? s.hooks.admitRevision.first(always, s, row, revision);
 }

@@ -166,12 +166,20 @@ export function restoreHolds(s: State, row: number, earlier: Hold[]): void {
     const { needsDecision, stillApplies } = rulesOf(s, hold);
     if (needsDecision || stillApplies?.(s, row, hold)) holdJob(s, row, { ...hold, id: "" });
   }
-  // The job may call its children again, and a new child would do the work of a held or rejected one without its hold.
+  const hold = takeDescendantHold(s, row);
+  if (hold !== undefined) holdJob(s, row, hold);
+}
+
+/**
+ * Returns the hold that a job needs before it calls its children again, because a new child would do the work of a held or
+ * rejected one without its hold. It resets the job's count of such holds.
+ */
+export function takeDescendantHold(s: State, row: number): NewHold | undefined {
   const { undecidedHolds } = descendantsOf(s, row);
-  if (undecidedHolds === 0) return;
+  if (undecidedHolds === 0) return undefined;
   countDescendants(s, row, "undecidedHolds", -undecidedHolds);
-  if (earlier.some(({ kind }) => kind === HoldKind.DESCENDANT)) return;
-  holdJob(s, row, { kind: HoldKind.DESCENDANT, reason: "the job may repeat a child job that was held or rejected" });
+  if (holdsOf(s, row).some(({ kind }) => kind === HoldKind.DESCENDANT)) return undefined;
+  return { kind: HoldKind.DESCENDANT, reason: "the job may repeat a child job that was held or rejected" };
 }
 
 export function explainHolds(subject: ExplainSubject, found: Reason[]): void {

@@ -199,7 +199,7 @@ export class Inheritance {
     const bytes = this.tagsJson.length + this.encodedLineage.length;
     const max = Math.floor(Math.min(limits.messageBytesMax / bytes, inheritedTagsMax / this.tags.size));
     if (children <= max) return undefined;
-    const message = `Each child inherits the job's tags, which are too large for ${children} children at once. Add at most ${max} children at a time, or use smaller tags.`;
+    const message = `Each child inherits the job's tags, which are too large for ${children} children at once. Add at most ${max} children at a time, or use fewer or smaller tags.`;
     return refuse("TOO_LARGE", message, { field });
   }
 

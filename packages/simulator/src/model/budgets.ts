@@ -230,7 +230,8 @@ function reservedIn(state: State, budget: Budget): number {
 }
 
 interface Exceeded {
-  isShared?: boolean;
+  /** The scope of the budget, if the server owns it. */
+  serverScope?: string;
   name: string;
   action: OnExceed;
 }
@@ -238,7 +239,7 @@ interface Exceeded {
 const limitOf = (kind: string, { namespace, scope, target, onExceed }: Budget): Exceeded => ({
   name: `${kind} ${namespace} ${scope} ${target}`,
   action: onExceed,
-  isShared: namespace === "" && scope !== "queue",
+  serverScope: namespace === "" ? scope : undefined,
 });
 
 /** Returns the limits that a job would exceed by spending this amount, with or without all reservations. */

@@ -75,6 +75,10 @@ export function restoreHolds(state: State, job: Job): void {
   for (const earlier of job.holds.splice(0).reverse())
     if (needsDecision(earlier) || (isBudgetHold(earlier) && stillOverBudget(state, job, earlier)))
       hold(state, job, earlier);
+  holdForDescendants(state, job);
+}
+
+function holdForDescendants(state: State, job: Job): void {
   if (job.undecidedHolds > 0 && !job.holds.some(({ kind }) => kind === "descendant"))
     hold(state, job, { kind: "descendant", reason: "the job may repeat a child job that was held or rejected" });
   job.undecidedHolds = 0;
@@ -84,13 +88,15 @@ export function restoreHolds(state: State, job: Job): void {
 export function holdRepetition(state: State, job: Job, before: Pick<Job, "state" | "steps">): void {
   const removed = before.steps.filter((step) => !job.steps.includes(step));
   const children = removed.flatMap((step) => (!step.detached && state.jobs.get(step.childJobId)) || []);
-  const isApproved = job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
+  const isApproved =
+    (job.checkpoint && (job.wasApproved || job.hasApprovedDescendant)) ||
+    job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
   const repeats =
     before.state === "completed" || removed.some((step) => step.kind === "call" || step.state === "completed");
   const holdFor = (reason: string): void => hold(state, job, { kind: "repetition", reason });
   if (!children.every(ended))
     holdFor("the job would call a child job again, although the earlier one has not finished");
-  else if (isApproved && repeats) holdFor("the job would repeat work without asking for approval again");
+  else if (isApproved && repeats) holdFor("the job may repeat work without asking for approval again");
 }
 
 const refused = (reason: string, message?: string): Outcome => ({
@@ -115,6 +121,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     if (isLate(state, step)) return refused("STALE_HOLD");
     for (const ancestor of withAncestors(state, job).slice(0, -1))
       ancestor.hasApprovedDescendant ||= verb === "approve";
+    job.wasApproved ||= verb === "approve";
     finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
   } else if (verb === "reject") reject(state, job, decided, note);
   else {
@@ -127,25 +134,39 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
 
 function approve(state: State, job: Job, decided: Hold, holdId: string | undefined): Outcome | undefined {
   if (decided.kind === "reservation" && !holdId) return refused("WRONG_STATE");
-  const refusal = releaseRefusal(state, job, decided);
+  const refusal = approvalRefusal(state, job, decided);
   if (refusal) return refusal;
   if (decided.kind === "reservation") job.approved = decided;
   else if (isBudgetHold(decided)) job.overruled = true;
   if (decided.kind === "failed_sequence") job.attempt = job.attemptsBefore = 0;
-  return release(state, job, decided);
+  prepareRelease(state, job, decided);
+  endHold(state, job, decided);
+  return undefined;
 }
 
-function releaseRefusal(state: State, job: Job, decided: Hold): Outcome | undefined {
+function approvalRefusal(state: State, job: Job, decided: Hold): Outcome | undefined {
   if (decided.kind === "unknown_limit") return unknownLimit(state, job);
   if (!isBudgetHold(decided) || state.allNamespaces) return undefined;
-  const isForbidden = exceededBy(state, job, decided.nanos || 1).some(({ isShared }) => isShared);
+  const isForbidden =
+    decided.kind === "reservation"
+      ? exceededBy(state, job, Infinity).some(({ name, serverScope }) => serverScope && decided.limits!.includes(name))
+      : exceededBy(state, job, 1).some(({ serverScope }) => serverScope && serverScope !== "queue");
   return isForbidden ? { kind: "refused", code: "permission_denied", reason: "FORBIDDEN" } : undefined;
 }
 
-function release(state: State, job: Job, decided: Hold): undefined {
+/** Lets a held job repeat the steps that `remove` removes. A call among them may replace a held or rejected child. */
+function repeatSteps(state: State, job: Job, remove: () => void): void {
+  const calls = job.steps.filter(({ kind }) => kind === "call");
+  remove();
+  if (calls.some((call) => !job.steps.includes(call))) holdForDescendants(state, job);
+}
+
+function prepareRelease(state: State, job: Job, decided: Hold): void {
   if (decided.kind === "unknown_limit" && job.uses.length === 0) joinLimits(state, job);
-  if (decided.kind === "failed_sequence") rewindSteps(job, {});
-  endHold(state, job, decided);
+  if (decided.kind !== "failed_sequence") return;
+  const before = { ...job };
+  repeatSteps(state, job, () => rewindSteps(job, {}));
+  holdRepetition(state, job, before);
 }
 
 function reject(state: State, job: Job, decided: Hold, note: string): void {
@@ -162,8 +183,8 @@ function reject(state: State, job: Job, decided: Hold, note: string): void {
 function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revise">): Outcome | undefined {
   const { payload, checkpoint, note, fromStep } = command;
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
-  const refusal = releaseRefusal(state, job, decided);
-  if (refusal) return refusal;
+  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
+  if (unknown) return unknown;
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
@@ -179,7 +200,9 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   job.revisions++;
   job.attemptsBefore = job.attempt;
   job.approved = undefined;
-  reviseSteps(state, job, command);
+  repeatSteps(state, job, () => reviseSteps(state, job, command));
+  prepareRelease(state, job, decided);
   for (const other of job.holds) if (other !== decided && !isQuestion(other)) other.id = newHoldId(state, job);
-  return release(state, job, decided);
+  endHold(state, job, decided);
+  return undefined;
 }

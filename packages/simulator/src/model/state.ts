@@ -118,6 +118,8 @@ export interface Job {
   countedSinceMs?: number;
   /** Whether a question of one of its descendants was approved. */
   hasApprovedDescendant?: boolean;
+  /** Whether one of its own questions was ever approved. */
+  wasApproved?: boolean;
   /** Whether a per-job limit or a reservation has held one of its descendants. */
   limitsDescendants?: boolean;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */

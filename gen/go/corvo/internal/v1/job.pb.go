@@ -82,8 +82,10 @@ type JobDocument struct {
 	Lineage []byte `protobuf:"bytes,55,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	// The keys of the limits for which a reservation last held the job, one on each line.
 	ExceededLimits []byte `protobuf:"bytes,56,opt,name=exceeded_limits,json=exceededLimits,proto3" json:"exceeded_limits,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// How many of the job's questions were approved, including those whose steps have been removed.
+	Approvals     uint32 `protobuf:"varint,57,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobDocument) Reset() {
@@ -303,6 +305,13 @@ func (x *JobDocument) GetExceededLimits() []byte {
 		return x.ExceededLimits
 	}
 	return nil
+}
+
+func (x *JobDocument) GetApprovals() uint32 {
+	if x != nil {
+		return x.Approvals
+	}
+	return 0
 }
 
 // What has happened to the descendants of a job while it was unfinished.
@@ -1037,7 +1046,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xf8\a\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x96\b\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1071,7 +1080,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\rapproved_step\x185 \x01(\fR\fapprovedStep\x12%\n" +
 	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
 	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
-	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x01\n" +
+	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x1c\n" +
+	"\tapprovals\x189 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x01\n" +
 	"\vDescendants\x12\x1d\n" +
 	"\n" +
 	"cost_nanos\x18\x01 \x01(\x01R\tcostNanos\x12'\n" +

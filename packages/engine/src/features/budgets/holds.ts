@@ -4,7 +4,7 @@
 import { type Hold, HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { refuse } from "@corvo/protocol";
 import { isWorkSpent } from "../../core/command.js";
-import { updateFacts } from "../../core/document.js";
+import { readFacts, updateFacts } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
 import type { HoldRules } from "../../core/hold-rules.js";
 import { nanosOf } from "../../core/money.js";
@@ -12,12 +12,13 @@ import { type ExplainSubject, formatTime, type Reason, ReasonCode } from "../../
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { encodeUtf8, numericKey } from "../../core/tables/bytes.js";
+import { encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { continueAfterHold, holdsOf, removeHold, rulesOf } from "../../lifecycle/holds.js";
 import { ancestorsOf } from "../../lifecycle/inheritance.js";
 import {
+  budgetKey,
   isAncestorOverLimit,
   nextMidnightMs,
   OnExceed,
@@ -25,7 +26,7 @@ import {
   queueVerdict,
   spentBudgetReason,
 } from "./budgets.js";
-import { isShared, spendingLimits } from "./reservations.js";
+import { isShared, limitKey, spendingLimits } from "./reservations.js";
 
 /** Marks the jobs that are in `holdTable`. */
 export const heldByBudget = jobFlag(7);
@@ -49,12 +50,9 @@ export const reviewTable = defineTable({
 
 const common: Omit<HoldRules, "kind"> = {
   allowsCancel: true,
-  admitRelease(s, row, { amountUsd }) {
-    if (s.tenant.allNamespaces) return undefined;
-    const nanos = Math.max(1, nanosOf(amountUsd));
-    const exceeded = spendingLimits(s, row).filter(({ spent, max }) => spent + nanos > max);
-    if (!exceeded.some(({ budget }) => budget && isShared(budget))) return undefined;
-    const message = `Job "${s.jobId(row)}" exceeds a budget that all namespaces share. Only an admin of the "default" namespace can overrule it, by approving the job without selecting a namespace.`;
+  admitRelease(s, row, hold, decision) {
+    if (s.tenant.allNamespaces || decision !== "approved" || !overrulesServer(s, row, hold)) return undefined;
+    const message = `Job "${s.jobId(row)}" is held by a budget of the whole server. Only an admin of the "default" namespace can overrule it, by approving the job without selecting a namespace.`;
     return refuse("FORBIDDEN", message);
   },
   added(s, row, { kind }) {
@@ -129,4 +127,15 @@ function endsAtMidnight(s: State, row: number, hold: Hold): boolean {
   if (hold.kind !== HoldKind.RESERVATION) return hold.kind === HoldKind.BUDGET;
   const nanos = nanosOf(hold.amountUsd);
   return spendingLimits(s, row).every(({ kind, spent, max }) => (kind === "per_job" ? spent : 0) + nanos <= max);
+}
+
+/** Reports whether approving a hold would overrule a budget that the server's admin has imposed on the job's namespace. */
+function overrulesServer(s: State, row: number, { kind }: Hold): boolean {
+  const limits = spendingLimits(s, row).filter(
+    ({ budget, max }) => budget && budgetKey(budget).namespace === "" && max < Infinity,
+  );
+  // As in Corvo 0.3, a tenant may start a job despite the budget for its own queue.
+  if (kind !== HoldKind.RESERVATION) return limits.some(({ budget, spent, max }) => isShared(budget!) && spent >= max);
+  const overruled = textOf(readFacts(s, row).exceededLimits).split("\n");
+  return limits.some((limit) => overruled.includes(limitKey(limit)));
 }

@@ -260,7 +260,7 @@ function requestedBudget(s: State, request: SetBudgetRequest | DeleteBudgetReque
   if (scope !== "queue" || target === "") return { scope, target, namespace };
   if (namespace !== defaultNamespace)
     return { scope, target: target.startsWith(prefix) ? target : prefix + target, namespace };
-  const own = target.startsWith(prefix) ? target.slice(prefix.length) : target;
+  const own = namespaceIn(target) === namespace ? target.slice(prefix.length) : target;
   return namespaceIn(own) !== ""
     ? refuse("FORBIDDEN", `queue "${target}" is in another namespace`, { field: "target" })
     : { scope, target: own, namespace };

@@ -202,10 +202,10 @@ function cancelNowOrLater(s: State, seq: number, caller: Tenant, rejected: boole
 }
 
 /** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
-function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
+export function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   if (canAccess(caller, s.queueOfJob(row))) return false;
   const { buf, queueStart, queueEnd } = s.readRequest(row, request);
-  return findQueue(s, buf, queueStart, queueEnd) !== s.queueOfJob(row);
+  return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
 export function cancelOrphan(s: State, seq: number, rejected: boolean): void {

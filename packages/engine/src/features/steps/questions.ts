@@ -4,6 +4,7 @@
 import { create } from "@bufbuild/protobuf";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { readDocument, updateFacts } from "../../core/document.js";
 import type { HoldRules } from "../../core/hold-rules.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { announceDecision, staleHold } from "../../lifecycle/decisions.js";
@@ -29,7 +30,10 @@ export const questionRules: HoldRules = {
     if (!isInTime(run, wait)) return staleHold(s.jobId(row), hold.id);
     if (note.length > 0 && !hasRoom(run, note.length)) return journalFull(s, row, "note");
     announceDecision(s, row, hold, approved ? "approved" : "rejected", note);
-    if (approved) for (const ancestor of ancestorsOf(s, row)) countDescendants(s, ancestor, "approvals", 1);
+    if (approved) {
+      updateFacts(s, row, { approvals: readDocument(s, row).approvals + 1 });
+      for (const ancestor of ancestorsOf(s, row)) countDescendants(s, ancestor, "approvals", 1);
+    }
     const { actor } = s.events;
     finishStep(run, wait, { state: StepState.COMPLETED, trigger: WaitTrigger.ANSWER, approved, actor, note });
     return undefined;

@@ -6,19 +6,20 @@ import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { readDocument } from "../../core/document.js";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { findJob } from "../../core/resolve.js";
+import { findJob, liveJobRow, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
-import { holdLater } from "../../lifecycle/holds.js";
+import { addHold, holdLater, takeDescendantHold } from "../../lifecycle/holds.js";
 import { descendantsOf } from "../../lifecycle/inheritance.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
-import { cancelOpenSteps } from "./calls.js";
+import { cancelOpenSteps, wasMovedOutOfReach } from "./calls.js";
 import {
   addSignal,
   changeStep,
@@ -43,6 +44,8 @@ import {
   unlink,
   usesSteps,
 } from "./tables.js";
+
+const duplicatesChild = "the job would call a child job again, although the earlier one has not finished";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -147,36 +150,46 @@ function whyReviewRetry(
   hasCompleted: boolean,
 ): string | undefined {
   const { approvals } = descendantsOf(s, row);
-  let keepsApproval = false;
+  const document = readDocument(s, row);
+  // A checkpoint can remember an answer whose step is gone.
+  let keepsApproval = document.checkpointJsonEnd > document.checkpointJsonStart && approvals + document.approvals > 0;
   let repeatsWork = hasCompleted;
   for (const bytes of steps) {
     const r = record.read(bytes);
     const isCall = r.kind === StepKind.CALL;
     if (!removed.has(nameOf(r))) keepsApproval ||= r.approved || (isCall && approvals > 0);
-    else if (isCall && !r.detached && findJob(s, bytes, r.childJobIdStart, r.childJobIdEnd) >= 0)
-      return "the job would call a child job again, although the earlier one has not finished";
+    else if (isCall && !r.detached && findJob(s, bytes, r.childJobIdStart, r.childJobIdEnd, tenantOfJob(s, row)) >= 0)
+      return duplicatesChild;
     else repeatsWork ||= isCall || r.state === StepState.COMPLETED;
   }
-  return keepsApproval && repeatsWork ? "the job would repeat work without asking for approval again" : undefined;
+  return keepsApproval && repeatsWork ? "the job may repeat work without asking for approval again" : undefined;
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
 export function removeUnhandledFailures(s: State, row: number): void {
-  repeatSteps(s, row, selectUnhandledFailures);
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  const steps = stepsOf(s, run.journal).map(({ bytes }) => bytes);
+  const reason = whyReviewRetry(run, steps, repeatSteps(run, selectUnhandledFailures), false);
+  if (reason !== undefined) addHold(s, row, { kind: HoldKind.REPETITION, reason });
 }
 
 /** Removes the steps that a reviewer wants to run again. New input also voids all questions and their answers. */
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
-  repeatSteps(s, row, (steps) => {
+  const run = findRun(s, row);
+  if (run === undefined) return;
+  repeatSteps(run, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
   });
 }
 
-/** Removes some steps of a held job, together with the waits that depend on them. The job is then no longer suspended. */
-function repeatSteps(s: State, row: number, select: typeof selectUnhandledFailures): void {
-  const run = findRun(s, row);
-  if (run === undefined) return;
+/**
+ * Removes some steps of a held job, together with the waits that depend on them, and returns their names. The job is then
+ * no longer suspended.
+ */
+function repeatSteps(run: Run, select: typeof selectUnhandledFailures): ReadonlySet<string> {
+  const { s, row } = run;
   const steps = stepsOf(s, run.journal);
   s.work.archivedBytes += steps.length * workOfRow;
   const isRepeated = select(steps.map(({ bytes }) => bytes));
@@ -186,11 +199,21 @@ function repeatSteps(s: State, row: number, select: typeof selectUnhandledFailur
     const waitsInVain = step.isOpen && step.load().steps.some((name) => removed.has(name));
     return (isRepeated(r) || hasLostWinner(r, removed) || waitsInVain) && removed.add(nameOf(r));
   });
-  if (repeated.length === 0) return;
+  if (repeated.length === 0) return removed;
   endSuspension(s, row);
+  const calls = repeated.filter((step) => readStep(step).kind === StepKind.CALL);
+  const hold = calls.length > 0 ? takeDescendantHold(s, row) : undefined;
+  if (hold !== undefined) addHold(s, row, hold);
+  const children = calls
+    .filter(({ isOpen }) => isOpen)
+    .map(({ childSeq }) => liveJobRow(s, childSeq))
+    .filter((child) => child !== -1);
+  if (children.some((child) => wasMovedOutOfReach(s, child, s.tenant)))
+    addHold(s, row, { kind: HoldKind.REPETITION, reason: duplicatesChild });
   cancelOpenSteps(run, repeated);
   returnSignals(run, repeated);
   removeSteps(run, repeated);
+  return removed;
 }
 
 /** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */

@@ -61,6 +61,7 @@ export class JobDocumentReader extends Reader {
   lineageEnd = 0;
   exceededLimitsStart = 0;
   exceededLimitsEnd = 0;
+  approvals = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -114,6 +115,7 @@ export class JobDocumentReader extends Reader {
     this.lineageEnd = 0;
     this.exceededLimitsStart = 0;
     this.exceededLimitsEnd = 0;
+    this.approvals = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -605,6 +607,21 @@ export class JobDocumentReader extends Reader {
           this.exceededLimitsEnd = pos += n;
           break;
         }
+        case 57: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32768) !== 0) this.hasUnknown = true;
+          seen |= 32768;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.approvals = b;
+          } else {
+            this.pos = pos;
+            this.approvals = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -643,6 +660,7 @@ export const JobDocumentTag = {
   approvedNanos: 432,
   lineage: 442,
   exceededLimits: 450,
+  approvals: 456,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -674,6 +692,7 @@ export interface JobDocumentInit {
   approvedNanos?: number | bigint;
   lineage?: string | Uint8Array;
   exceededLimits?: string | Uint8Array;
+  approvals?: number;
 }
 
 let failuresOfJobDocument = 0;
@@ -712,6 +731,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.approvedNanos !== undefined && init.approvedNanos != 0) putInt64OrBigInt(w, 432, init.approvedNanos);
   if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
   if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
+  if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
 }
 
 /** Reads corvo.internal.v1.Descendants. */
