@@ -118,8 +118,11 @@ export class Invariants {
       case "step":
         if (outcome.kind !== "stepped") break;
         this.#addedAll(command.jobs, outcome);
-        if (command.keep) this.#renewed(command.jobId, { fence: command.fence }, false);
-        else this.#acknowledged({ jobId: command.jobId, fence: command.fence }, "completed");
+        if (command.keep) {
+          // Unlike a heartbeat, a commit renews a short lease only by its own length.
+          const leaseDuration = this.#job(command.jobId).leaseMs / 1000;
+          this.#renewed(command.jobId, { fence: command.fence, leaseDuration }, false);
+        } else this.#acknowledged({ jobId: command.jobId, fence: command.fence }, "completed");
         break;
       case "release":
         sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
