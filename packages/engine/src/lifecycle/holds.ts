@@ -21,7 +21,7 @@ import { decode, encode, encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
-import { ancestorsOf, countDescendants, descendantsOf } from "./inheritance.js";
+import { ancestorsOf, countDescendants, descendantsOf, saveDescendants } from "./inheritance.js";
 import { suspendedFlag } from "./suspension.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
@@ -112,14 +112,14 @@ export function isRejected(s: State, row: number): boolean {
 export function inheritRejection(s: State, row: number): void {
   if (isRejected(s, row)) return;
   const { id, holdsTotal } = nextHoldId(s, row);
-  const reason = "a reviewer has rejected the job's parent";
+  const reason = "a reviewer has rejected or revised the job's parent";
   const hold = create(HoldSchema, { id, kind: HoldKind.REJECTED, reason, createdAt: timestamp(s.logTimeMs) });
   saveHolds(s, row, [hold, ...holdsOf(s, row)], holdsTotal);
 }
 
 function countForAncestors(s: State, row: number, hold: Hold, added: 1 | -1): void {
   if (!rulesOf(s, hold).needsDecision) return;
-  // A hold from before an ancestor's retry is not in its count, so it must not cancel out a later one.
+  // A hold from before an ancestor's retry may not be in its count, so it must not cancel out another one.
   for (const ancestor of ancestorsOf(s, row))
     if (added === 1 || timestampMs(hold.createdAt!) >= descendantsOf(s, ancestor).countedSinceMs)
       countDescendants(s, ancestor, "undecidedHolds", added);
@@ -166,18 +166,18 @@ export function restoreHolds(s: State, row: number, earlier: Hold[]): void {
     const { needsDecision, stillApplies } = rulesOf(s, hold);
     if (needsDecision || stillApplies?.(s, row, hold)) holdJob(s, row, { ...hold, id: "" });
   }
-  const hold = takeDescendantHold(s, row);
+  const hold = descendantHold(s, row);
   if (hold !== undefined) holdJob(s, row, hold);
+  const totals = descendantsOf(s, row);
+  if (totals.undecidedHolds > 0) saveDescendants(s, row, { ...totals, countedSinceMs: s.logTimeMs });
 }
 
 /**
- * Returns the hold that a job needs before it calls its children again, because a new child would do the work of a held or
- * rejected one without its hold. It resets the job's count of such holds.
+ * Returns the hold that a job needs each time before it calls its children again, because a new child would do the work of
+ * a held or rejected one without its hold.
  */
-export function takeDescendantHold(s: State, row: number): NewHold | undefined {
-  const { undecidedHolds } = descendantsOf(s, row);
-  if (undecidedHolds === 0) return undefined;
-  countDescendants(s, row, "undecidedHolds", -undecidedHolds);
+export function descendantHold(s: State, row: number): NewHold | undefined {
+  if (descendantsOf(s, row).undecidedHolds === 0) return undefined;
   if (holdsOf(s, row).some(({ kind }) => kind === HoldKind.DESCENDANT)) return undefined;
   return { kind: HoldKind.DESCENDANT, reason: "the job may repeat a child job that was held or rejected" };
 }

@@ -130,6 +130,10 @@ export function countDescendants(s: State, row: number, total: Total, added: num
   const totals = descendantsOf(s, row);
   if (total === "undecidedHolds" && totals[total] === 0) totals.countedSinceMs = s.logTimeMs;
   totals[total] = Math.max(0, totals[total] + added);
+  saveDescendants(s, row, totals);
+}
+
+export function saveDescendants(s: State, row: number, totals: ReturnType<typeof descendantsOf>): void {
   encodeDescendants(encodedDescendants.reset(), totals);
   const record = oldestOwnedRecord(s, descendantsTable, row);
   if (record === undefined) addOwnedRecord(s, descendantsTable, row, encodedDescendants.view());

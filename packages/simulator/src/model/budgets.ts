@@ -230,8 +230,7 @@ function reservedIn(state: State, budget: Budget): number {
 }
 
 interface Exceeded {
-  /** The scope of the budget, if the server owns it. */
-  serverScope?: string;
+  isShared?: boolean;
   name: string;
   action: OnExceed;
 }
@@ -239,7 +238,7 @@ interface Exceeded {
 const limitOf = (kind: string, { namespace, scope, target, onExceed }: Budget): Exceeded => ({
   name: `${kind} ${namespace} ${scope} ${target}`,
   action: onExceed,
-  serverScope: namespace === "" ? scope : undefined,
+  isShared: namespace === "" && scope !== "queue",
 });
 
 /** Returns the limits that a job would exceed by spending this amount, with or without all reservations. */
@@ -384,7 +383,8 @@ function deleteBudget(state: State, command: CommandOf<"deleteBudget">): Outcome
   if (old) {
     state.budgets.splice(state.budgets.indexOf(old), 1);
     releaseSoon(state);
-  }
+  } else if (command.of === "default" && state.allNamespaces && budgetOf(state, { ...command, of: "" }))
+    return { kind: "refused", code: "permission_denied", reason: "FORBIDDEN" };
   return { kind: "done", status: "deleted" };
 }
 

@@ -76,27 +76,33 @@ export function restoreHolds(state: State, job: Job): void {
     if (needsDecision(earlier) || (isBudgetHold(earlier) && stillOverBudget(state, job, earlier)))
       hold(state, job, earlier);
   holdForDescendants(state, job);
+  job.countedSinceMs = state.nowMs;
 }
 
 function holdForDescendants(state: State, job: Job): void {
   if (job.undecidedHolds > 0 && !job.holds.some(({ kind }) => kind === "descendant"))
     hold(state, job, { kind: "descendant", reason: "the job may repeat a child job that was held or rejected" });
-  job.undecidedHolds = 0;
 }
 
 /** Holds a retried job if it would duplicate an unfinished child, or use an approval for a second time. */
 export function holdRepetition(state: State, job: Job, before: Pick<Job, "state" | "steps">): void {
   const removed = before.steps.filter((step) => !job.steps.includes(step));
-  const children = removed.flatMap((step) => (!step.detached && state.jobs.get(step.childJobId)) || []);
   const isApproved =
     (job.checkpoint && (job.wasApproved || job.hasApprovedDescendant)) ||
     job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
   const repeats =
     before.state === "completed" || removed.some((step) => step.kind === "call" || step.state === "completed");
-  const holdFor = (reason: string): void => hold(state, job, { kind: "repetition", reason });
-  if (!children.every(ended))
-    holdFor("the job would call a child job again, although the earlier one has not finished");
-  else if (isApproved && repeats) holdFor("the job may repeat work without asking for approval again");
+  if (!holdForLiveChild(state, job, removed) && isApproved && repeats)
+    hold(state, job, { kind: "repetition", reason: "the job may repeat work without asking for approval again" });
+}
+
+/** Holds a job if one of these steps has been removed although its child is unfinished, and reports whether it did. */
+function holdForLiveChild(state: State, job: Job, steps: Step[]): boolean {
+  const removed = steps.filter((step) => !step.detached && !job.steps.includes(step));
+  if (removed.flatMap((step) => state.jobs.get(step.childJobId) ?? []).every(ended)) return false;
+  const reason = "the job would call a child job again, although the earlier one has not finished";
+  hold(state, job, { kind: "repetition", reason });
+  return true;
 }
 
 const refused = (reason: string, message?: string): Outcome => ({
@@ -134,7 +140,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
 
 function approve(state: State, job: Job, decided: Hold, holdId: string | undefined): Outcome | undefined {
   if (decided.kind === "reservation" && !holdId) return refused("WRONG_STATE");
-  const refusal = approvalRefusal(state, job, decided);
+  const refusal = releaseRefusal(state, job, decided, decided.limits);
   if (refusal) return refusal;
   if (decided.kind === "reservation") job.approved = decided;
   else if (isBudgetHold(decided)) job.overruled = true;
@@ -144,13 +150,12 @@ function approve(state: State, job: Job, decided: Hold, holdId: string | undefin
   return undefined;
 }
 
-function approvalRefusal(state: State, job: Job, decided: Hold): Outcome | undefined {
+function releaseRefusal(state: State, job: Job, decided: Hold, overruled: string[] = []): Outcome | undefined {
   if (decided.kind === "unknown_limit") return unknownLimit(state, job);
   if (!isBudgetHold(decided) || state.allNamespaces) return undefined;
+  // The second word of a limit's name is its namespace.
   const isForbidden =
-    decided.kind === "reservation"
-      ? exceededBy(state, job, Infinity).some(({ name, serverScope }) => serverScope && decided.limits!.includes(name))
-      : exceededBy(state, job, 1).some(({ serverScope }) => serverScope && serverScope !== "queue");
+    overruled.some((name) => name.split(" ")[1] === "") || exceededBy(state, job, 1).some(({ isShared }) => isShared);
   return isForbidden ? { kind: "refused", code: "permission_denied", reason: "FORBIDDEN" } : undefined;
 }
 
@@ -183,8 +188,8 @@ function reject(state: State, job: Job, decided: Hold, note: string): void {
 function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revise">): Outcome | undefined {
   const { payload, checkpoint, note, fromStep } = command;
   if (!payload && !checkpoint && !note) return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
-  const unknown = decided.kind === "unknown_limit" && unknownLimit(state, job);
-  if (unknown) return unknown;
+  const refusal = releaseRefusal(state, job, decided);
+  if (refusal) return refusal;
   if (fromStep && !findStep(job, fromStep)) return refused("NOT_FOUND");
   if ((payload || checkpoint) && job.steps.length > 0 && !(fromStep || command.fromStart || command.keepSteps))
     return { kind: "refused", code: "invalid_argument", reason: "REQUIRED" };
@@ -200,7 +205,9 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   job.revisions++;
   job.attemptsBefore = job.attempt;
   job.approved = undefined;
+  const finished = job.steps.filter((step) => step.state !== "open");
   repeatSteps(state, job, () => reviseSteps(state, job, command));
+  holdForLiveChild(state, job, finished);
   prepareRelease(state, job, decided);
   for (const other of job.holds) if (other !== decided && !isQuestion(other)) other.id = newHoldId(state, job);
   endHold(state, job, decided);

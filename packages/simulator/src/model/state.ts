@@ -114,7 +114,7 @@ export interface Job {
   descendantCostNanos: number;
   /** How many holds of its descendants needed a decision, and were not approved. */
   undecidedHolds: number;
-  /** When that number last rose from 0. */
+  /** When that number last rose from 0, or the job was retried. */
   countedSinceMs?: number;
   /** Whether a question of one of its descendants was approved. */
   hasApprovedDescendant?: boolean;

@@ -85,10 +85,10 @@ export function forfeitReservations(state: State, job: Job): void {
     });
 }
 
+const isRejected = ({ holds }: Job): boolean => holds.some(({ kind }) => kind === "rejected");
+
 /** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
-export function closeSteps(state: State, job: Job, among = job.steps): void {
-  const isRejected = ({ holds }: Job): boolean => holds.some(({ kind }) => kind === "rejected");
-  const wasRejected = isRejected(job);
+export function closeSteps(state: State, job: Job, among = job.steps, wasRejected = isRejected(job)): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
@@ -100,7 +100,7 @@ export function closeSteps(state: State, job: Job, among = job.steps): void {
         child.holds.unshift({
           id: newHoldId(state, child),
           kind: "rejected",
-          reason: "a reviewer has rejected the job's parent",
+          reason: "a reviewer has rejected or revised the job's parent",
         });
       child.releaseReason = "its parent no longer waits for it";
       cancelJob(state, child);
@@ -150,7 +150,7 @@ export function reviseSteps(
   };
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
-  closeSteps(state, job, removed);
+  closeSteps(state, job, removed, Boolean(payload || checkpoint));
   job.holds = job.holds.filter((one) => !isQuestion(one));
   removeSteps(job, removed);
 }

@@ -6,7 +6,7 @@ import { refuse } from "@corvo/protocol";
 import { isWorkSpent } from "../../core/command.js";
 import { readFacts, updateFacts } from "../../core/document.js";
 import { jobFlag } from "../../core/feature.js";
-import type { HoldRules } from "../../core/hold-rules.js";
+import type { Decision, HoldRules } from "../../core/hold-rules.js";
 import { nanosOf } from "../../core/money.js";
 import { type ExplainSubject, formatTime, type Reason, ReasonCode } from "../../core/reasons.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
@@ -18,7 +18,6 @@ import { EventType } from "../../core/tables/event-types.js";
 import { continueAfterHold, holdsOf, removeHold, rulesOf } from "../../lifecycle/holds.js";
 import { ancestorsOf } from "../../lifecycle/inheritance.js";
 import {
-  budgetKey,
   isAncestorOverLimit,
   nextMidnightMs,
   OnExceed,
@@ -26,7 +25,7 @@ import {
   queueVerdict,
   spentBudgetReason,
 } from "./budgets.js";
-import { isShared, limitKey, spendingLimits } from "./reservations.js";
+import { isServerLimit, isShared, spendingLimits } from "./reservations.js";
 
 /** Marks the jobs that are in `holdTable`. */
 export const heldByBudget = jobFlag(7);
@@ -51,8 +50,8 @@ export const reviewTable = defineTable({
 const common: Omit<HoldRules, "kind"> = {
   allowsCancel: true,
   admitRelease(s, row, hold, decision) {
-    if (s.tenant.allNamespaces || decision !== "approved" || !overrulesServer(s, row, hold)) return undefined;
-    const message = `Job "${s.jobId(row)}" is held by a budget of the whole server. Only an admin of the "default" namespace can overrule it, by approving the job without selecting a namespace.`;
+    if (s.tenant.allNamespaces || !overrulesServer(s, row, hold, decision)) return undefined;
+    const message = `Job "${s.jobId(row)}" is held by a budget of the whole server. Only an admin of the "default" namespace can overrule it, by approving the job without selecting a namespace. While that budget has room, you can revise the job instead.`;
     return refuse("FORBIDDEN", message);
   },
   added(s, row, { kind }) {
@@ -129,13 +128,14 @@ function endsAtMidnight(s: State, row: number, hold: Hold): boolean {
   return spendingLimits(s, row).every(({ kind, spent, max }) => (kind === "per_job" ? spent : 0) + nanos <= max);
 }
 
-/** Reports whether approving a hold would overrule a budget that the server's admin has imposed on the job's namespace. */
-function overrulesServer(s: State, row: number, { kind }: Hold): boolean {
-  const limits = spendingLimits(s, row).filter(
-    ({ budget, max }) => budget && budgetKey(budget).namespace === "" && max < Infinity,
-  );
+/** Reports whether a decision would overrule a budget that the server's admin has imposed on the job's namespace. */
+function overrulesServer(s: State, row: number, { kind }: Hold, decision: Decision): boolean {
+  if (
+    kind === HoldKind.RESERVATION &&
+    decision === "approved" &&
+    textOf(readFacts(s, row).exceededLimits).split("\n").some(isServerLimit)
+  )
+    return true;
   // As in Corvo 0.3, a tenant may start a job despite the budget for its own queue.
-  if (kind !== HoldKind.RESERVATION) return limits.some(({ budget, spent, max }) => isShared(budget!) && spent >= max);
-  const overruled = textOf(readFacts(s, row).exceededLimits).split("\n");
-  return limits.some((limit) => overruled.includes(limitKey(limit)));
+  return spendingLimits(s, row).some(({ budget, spent, max }) => budget && isShared(budget) && spent >= max);
 }

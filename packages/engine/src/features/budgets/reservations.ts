@@ -165,6 +165,12 @@ export function limitKey({ kind, budget, ancestor = 0 }: SpendingLimit): string 
   return `${kind} ${ancestor} ${budget?.key ?? ""}`;
 }
 
+/** Reports whether a `limitKey` names a budget that the server owns. */
+export function isServerLimit(key: string): boolean {
+  const budget = key.replace(/^\S* \S* /, "");
+  return budget !== "" && JSON.parse(budget).namespace === "";
+}
+
 /** Names a limit in a message. It gives no amounts, because a server-wide budget includes what other tenants spend. */
 export function describeLimit({ kind, budget, ancestor }: SpendingLimit): string {
   if (budget === undefined) return `${ancestor ? "an ancestor's" : "the job's"} max_cost_usd`;

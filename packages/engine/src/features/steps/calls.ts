@@ -171,11 +171,17 @@ function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): S
   return failed("TOO_LARGE", `With the child's result, the job's steps would exceed ${limits.stepsBytesMax} bytes.`);
 }
 
-/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
-export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
+/**
+ * Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. With `rejected`,
+ * those children need an approval to run again.
+ */
+export function cancelOpenSteps(
+  run: Run,
+  among = stepsOf(run.s, run.journal),
+  rejected = isRejected(run.s, run.row),
+): void {
   const { s, journal } = run;
   const { tenant } = s;
-  const rejected = isRejected(s, run.row);
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
   for (const step of among) {
     if (!step.isOpen) continue;

@@ -9,13 +9,14 @@ import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { findJob, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import { findJob, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
+import { tenantOf } from "../../core/tenant.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
-import { addHold, holdLater, takeDescendantHold } from "../../lifecycle/holds.js";
+import { addHold, descendantHold, holdLater } from "../../lifecycle/holds.js";
 import { descendantsOf } from "../../lifecycle/inheritance.js";
 import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
@@ -170,15 +171,16 @@ export function removeUnhandledFailures(s: State, row: number): void {
   const run = findRun(s, row);
   if (run === undefined) return;
   const steps = stepsOf(s, run.journal).map(({ bytes }) => bytes);
-  const reason = whyReviewRetry(run, steps, repeatSteps(run, selectUnhandledFailures), false);
-  if (reason !== undefined) addHold(s, row, { kind: HoldKind.REPETITION, reason });
+  const reason = whyReviewRetry(run, steps, repeatSteps(run, false, selectUnhandledFailures), false);
+  // `repeatSteps` has already held the job for an unfinished child.
+  if (reason !== undefined && reason !== duplicatesChild) addHold(s, row, { kind: HoldKind.REPETITION, reason });
 }
 
 /** Removes the steps that a reviewer wants to run again. New input also voids all questions and their answers. */
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
   const run = findRun(s, row);
   if (run === undefined) return;
-  repeatSteps(run, (steps) => {
+  repeatSteps(run, hasNewInput, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
   });
@@ -188,7 +190,7 @@ export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, from
  * Removes some steps of a held job, together with the waits that depend on them, and returns their names. The job is then
  * no longer suspended.
  */
-function repeatSteps(run: Run, select: typeof selectUnhandledFailures): ReadonlySet<string> {
+function repeatSteps(run: Run, hasNewInput: boolean, select: typeof selectUnhandledFailures): ReadonlySet<string> {
   const { s, row } = run;
   const steps = stepsOf(s, run.journal);
   s.work.archivedBytes += steps.length * workOfRow;
@@ -202,18 +204,21 @@ function repeatSteps(run: Run, select: typeof selectUnhandledFailures): Readonly
   if (repeated.length === 0) return removed;
   endSuspension(s, row);
   const calls = repeated.filter((step) => readStep(step).kind === StepKind.CALL);
-  const hold = calls.length > 0 ? takeDescendantHold(s, row) : undefined;
+  const hold = calls.length > 0 ? descendantHold(s, row) : undefined;
   if (hold !== undefined) addHold(s, row, hold);
-  const children = calls
-    .filter(({ isOpen }) => isOpen)
-    .map(({ childSeq }) => liveJobRow(s, childSeq))
-    .filter((child) => child !== -1);
-  if (children.some((child) => wasMovedOutOfReach(s, child, s.tenant)))
+  if (calls.some((call) => childSurvives(s, call)))
     addHold(s, row, { kind: HoldKind.REPETITION, reason: duplicatesChild });
-  cancelOpenSteps(run, repeated);
+  cancelOpenSteps(run, repeated, hasNewInput);
   returnSignals(run, repeated);
   removeSteps(run, repeated);
   return removed;
+}
+
+/** Reports whether a child that is not detached keeps running when its step is removed, because it was retried or moved. */
+function childSurvives(s: State, call: Step): boolean {
+  const { buf, detached, childJobIdStart, childJobIdEnd } = readStep(call);
+  const child = detached ? -1 : findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOf(call.namespace));
+  return child >= 0 && (!call.isOpen || wasMovedOutOfReach(s, child, s.tenant));
 }
 
 /** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */
