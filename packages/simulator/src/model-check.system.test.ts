@@ -10,7 +10,7 @@ import { randomStepProgram } from "./program-steps.js";
 
 const steps = 120;
 /** A small set of programs that together have all the outcomes below. */
-const fixedSeeds = [1, 2, 6, 8, 10, 12, 13, 18, 20, 27, 28, 32, 34, 36, 40, 48, 67];
+const fixedSeeds = [1, 2, 6, 8, 10, 12, 13, 18, 20, 27, 28, 32, 34, 36, 40, 48, 67, 1012];
 
 /** Outcomes that the programs must have three times. */
 const usual = [
@@ -92,7 +92,7 @@ test("engine and model agree", async () => {
 });
 
 /** A small set of programs with flow control that together have all the outcomes below. */
-const flowSeeds = [1, 5];
+const flowSeeds = [1, 5, 1019];
 const flowOutcomes = [
   "key full",
   "key saving room",

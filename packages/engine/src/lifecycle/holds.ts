@@ -169,7 +169,7 @@ export function restoreHolds(s: State, row: number, earlier: Hold[]): void {
   const hold = descendantHold(s, row);
   if (hold !== undefined) holdJob(s, row, hold);
   const totals = descendantsOf(s, row);
-  if (totals.undecidedHolds > 0) saveDescendants(s, row, { ...totals, countedSinceMs: s.logTimeMs });
+  if (totals.undecidedHolds > 0) saveDescendants(s, row, { ...totals, countedSinceMs: s.logTimeMs + 1 });
 }
 
 /**

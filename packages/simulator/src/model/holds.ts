@@ -76,7 +76,7 @@ export function restoreHolds(state: State, job: Job): void {
     if (needsDecision(earlier) || (isBudgetHold(earlier) && stillOverBudget(state, job, earlier)))
       hold(state, job, earlier);
   holdForDescendants(state, job);
-  job.countedSinceMs = state.nowMs;
+  job.countedSinceMs = state.nowMs + 1;
 }
 
 function holdForDescendants(state: State, job: Job): void {

@@ -321,7 +321,7 @@ type Descendants struct {
 	CostNanos float64 `protobuf:"fixed64,1,opt,name=cost_nanos,json=costNanos,proto3" json:"cost_nanos,omitempty"`
 	// How many of their holds needed a decision, and were not approved.
 	UndecidedHolds uint32 `protobuf:"varint,2,opt,name=undecided_holds,json=undecidedHolds,proto3" json:"undecided_holds,omitempty"`
-	// The log time at which `undecided_holds` last rose from 0. It does not include older holds.
+	// The log time at which `undecided_holds` last rose from 0, or the job was retried. Older holds cannot lower it.
 	CountedSinceMs float64 `protobuf:"fixed64,3,opt,name=counted_since_ms,json=countedSinceMs,proto3" json:"counted_since_ms,omitempty"`
 	// How many of their questions were approved.
 	Approvals     uint32 `protobuf:"varint,4,opt,name=approvals,proto3" json:"approvals,omitempty"`

@@ -248,7 +248,7 @@ export type Descendants = Message<"corvo.internal.v1.Descendants"> & {
   undecidedHolds: number;
 
   /**
-   * The log time at which `undecided_holds` last rose from 0. It does not include older holds.
+   * The log time at which `undecided_holds` last rose from 0, or the job was retried. Older holds cannot lower it.
    *
    * @generated from field: double counted_since_ms = 3;
    */
