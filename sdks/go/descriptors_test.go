@@ -33,7 +33,7 @@ var notOffered = map[string][]string{
 	"the server sets it":           {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
 	"it is for the dashboard, the command line or importers": {
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
-		"EnqueueRequest.ending",
+		"EnqueueRequest.ending", "DeclareSchedulesRequest.take_over",
 	},
 	"a worker repeats its declaration instead":      {"DeclareSchedulesRequest.force"},
 	"Client.Fetch fetches nothing ahead":            {"FetchBatchRequest.free_slots"},

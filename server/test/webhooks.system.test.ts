@@ -77,6 +77,7 @@ describe("webhooks over REST", () => {
     expect(listed.json).toEqual([
       {
         id,
+        namespace: "default",
         url: "https://hooks.example/x",
         events: ["completed", "dead"],
         has_secret: true,
