@@ -245,5 +245,6 @@ function one(f: DescField): unknown {
   if (f.enum !== undefined) return f.enum.values[1].number;
   if (f.scalar === ScalarType.STRING) return f.name.endsWith("_json") ? '{"a":"x"}' : "x";
   if (f.scalar === ScalarType.BOOL) return true;
+  if (f.scalar === ScalarType.BYTES) return Uint8Array.of(1);
   return f.scalar === ScalarType.INT64 || f.scalar === ScalarType.UINT64 ? 5n : 5;
 }
