@@ -167,7 +167,7 @@ export function limitKey({ kind, budget, ancestor = 0 }: SpendingLimit): string 
 
 /** Reports whether a `limitKey` names a budget that the server owns. */
 export function isServerLimit(key: string): boolean {
-  const budget = key.replace(/^\S* \S* /, "");
+  const budget = key.replace(/^[^ ]* [^ ]* /, "");
   return budget !== "" && JSON.parse(budget).namespace === "";
 }
 
