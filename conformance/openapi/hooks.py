@@ -22,7 +22,7 @@ STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job
 # JSON Schema cannot compare two fields, or two parameters.
 BETWEEN_FIELDS = re.compile(
     r'the first step of a chain is the job itself|is required when you set "callback_options"|Set either `name`'
-    r"|Name each limit only once|Send fewer items, or raise the size"
+    r"|Name each limit only once|Send fewer items, or raise the size|cannot cover all namespaces"
 )
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.
 BYTES = re.compile(r"(has \d+ bytes, but the limit|longer than (the limit of )?\d+ bytes)")
@@ -39,6 +39,8 @@ def tester_has_access(context, response, case):
     """Schemathesis accepts 401, 403 and 429 for any request, so without access it would pass and test nothing."""
     if response.request.headers.get("X-API-Key") != KEY["X-API-Key"] or case.path.startswith(SIGN_IN):
         return
+    if response.status_code == 403 and "This budget applies to the whole server" in response.text:
+        return  # even an admin must pass all_namespaces to delete the budget that an earlier case has shared
     limited = response.status_code == 429 and response.json()["code"] == "RATE_LIMITED"
     assert response.status_code not in (401, 403) and not limited, "The tester's key was refused"
 
@@ -55,6 +57,8 @@ def filter_failure(context, failure, case, response):
         return False  # whether a node can join depends on the network
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
+    if "must be your own ID" in error["error"] or "an update cannot change that" in error["error"]:
+        return False  # a job's creator depends on the caller, and a webhook's namespace on an earlier request
     if re.match(r'Invalid value -?[1-9]\d* for "shard"', error["error"]):
         return False  # the document gives no range, because the number of shards depends on a flag
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
@@ -93,5 +97,6 @@ def before_call(context, case, kwargs):
     if isinstance(queues, list) and queues and isinstance(queues[0], str):
         base = case.operation.schema.get_base_url().rstrip("/")
         # Earlier cases set a budget of 0 for all queues, which would hold the job.
-        requests.delete(f"{base}/api/v1/budgets/global/*", headers=KEY, timeout=10)
+        for query in ("?all_namespaces=true", ""):
+            requests.delete(f"{base}/api/v1/budgets/global/*{query}", headers=KEY, timeout=10)
         requests.post(f"{base}/api/v1/enqueue", json={"queue": queues[0]}, headers=KEY, timeout=10)

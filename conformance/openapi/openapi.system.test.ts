@@ -28,6 +28,7 @@ const overrides = {
   oidc_issuer_url: `https://${closedPort}/`,
   min_index: 1,
   creator: "", // No schema can say that this must be the caller's own ID.
+  all_namespaces: false, // Whether it is allowed depends on the path, and on what earlier requests have created.
 };
 
 /** No schema can say that a search's cursor must come from an earlier response, or how many shards a server has. */
