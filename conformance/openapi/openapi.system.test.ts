@@ -36,6 +36,8 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
+  // An unknown job is reported before the fields that conflict with `keep`. The SDKs' cases check both errors.
+  "/api/v1/jobs/{job_id}/step": { keep: false },
 };
 
 let server: TestServer;

@@ -44,6 +44,11 @@ export function step(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   if (r.jobsCount > limits.itemsMax) return listTooLong("jobs", r.jobsCount);
+  const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
+  const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
+  if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
+  if (row < 0 || s.jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
+  if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   if (r.keep && (r.agentStatusEnd > r.agentStatusStart || r.resultJsonEnd > r.resultJsonStart)) {
     return refuse(
       "INVALID_VALUE",
@@ -53,11 +58,6 @@ export function step(s: State, c: Command): Refusal | undefined {
       },
     );
   }
-  const id = (): string => textOf(c.buf, r.jobIdStart, r.jobIdEnd);
-  const row = findClaimedJob(s, c.buf, r.jobIdStart, r.jobIdEnd);
-  if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
-  if (row < 0 || s.jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
-  if (isStaleLease(s, row, r)) return staleFence(s, id(), r);
   const inheritance = r.jobsCount === 0 ? undefined : new Inheritance(s, row);
   const jobs = inheritance && (writeChildren(r, inheritance) ?? checkJobs(s, children.read(w.view())));
   if (jobs !== undefined && isRefusal(jobs)) return jobs;

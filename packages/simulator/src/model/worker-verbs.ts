@@ -144,7 +144,6 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
 
 /** Executes one step atomically: first all checks, then the new jobs, then the job itself. */
 function step(state: State, command: CommandOf<"step">): Outcome {
-  if (command.keep && command.result) return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
   const job = state.jobs.get(command.jobId);
   const status = claimStatus(state, job, command.fence);
   if (status === "not_found")
@@ -157,6 +156,7 @@ function step(state: State, command: CommandOf<"step">): Outcome {
       message: `job ${command.jobId} is not active`,
     };
   if (!job || status !== "acked") return { kind: "refused", code: "failed_precondition", reason: "STALE_FENCE" };
+  if (command.keep && command.result) return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
   if (command.jobs.some((one) => hasBadTags(job, one)))
     return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
   const children = command.jobs.map((one) => withInheritance(job, one));
