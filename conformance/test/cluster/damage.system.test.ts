@@ -18,6 +18,7 @@ import {
   documented,
   documentedWithoutSearch,
   leaderOf,
+  makeLeader,
   nodesOf,
   settled,
   threeVoters,
@@ -159,6 +160,8 @@ test.runIf(proving)("members with damaged data get those of the others, without 
   writeFileSync(archive, readFileSync(archive).fill(0x5a, 200));
   const refusals = new Set<string>();
   await until(async () => {
+    // After an election, this node would forward the reads and never open its own archive.
+    if (refusals.size === 0) await makeLeader(leader, nodes);
     for (const id of jobs) {
       const answer = await leader.rest.get(`jobs/${id}`).catch(() => undefined); // it starts again
       if (answer !== undefined && answer.status !== 200) refusals.add(`${answer.status} ${answer.json?.reason}`);
@@ -176,17 +179,16 @@ test.runIf(proving)("a member whose data are damaged right after it joined gets 
   const nodes = await nodesOf(documented);
   const [first, ...others] = nodes;
   await first.start();
-  await Promise.all(
-    others.map(async (node, i) => {
-      const starting = node.start().catch(() => {}); // it is killed
-      await node.process.line(i === 0 ? /joined the cluster/ : /listening for other nodes/);
-      await node.kill();
-      await starting;
-      expect(JSON.parse(readFileSync(join(dataDirOf(node), "cluster.json"), "utf8")).others).not.toEqual([]);
-      rmSync(join(dataDirOf(node), "hard-state"), { force: true });
-      await node.start();
-    }),
-  );
+  // They take turns, because both can become voters before they are killed, and two damaged voters stop the cluster.
+  for (const [i, node] of others.entries()) {
+    const starting = node.start().catch(() => {}); // it is killed
+    await node.process.line(i === 0 ? /joined the cluster/ : /listening for other nodes/);
+    await node.kill();
+    await starting;
+    expect(JSON.parse(readFileSync(join(dataDirOf(node), "cluster.json"), "utf8")).others).not.toEqual([]);
+    rmSync(join(dataDirOf(node), "hard-state"), { force: true });
+    await node.start();
+  }
   await healed(nodes);
 });
 
