@@ -3,7 +3,7 @@
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { proofSeconds, proving } from "./tools/scale.js";
+import { proofSeconds, proving, scaled } from "./tools/scale.js";
 import { listTestFiles, tierOf } from "./tools/testing/tiers.mjs";
 import { goTestEnvironment } from "./tools/toolchain.mjs";
 
@@ -48,8 +48,11 @@ function projects() {
   });
 }
 
-/** The limit only ends a test that hangs. No test may depend on it. */
-const timeoutMs = 300_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
+/**
+ * The limit only ends a test that hangs. No test may depend on it. In a short proof it comes before the part's deadline,
+ * so that the failure names the test and prints its servers' logs.
+ */
+const timeoutMs = scaled(300_000, 3_900_000 + 2000 * proofSeconds, 900_000);
 
 export default defineConfig({
   test: {

@@ -77,7 +77,11 @@ const secondsSince = (startMs) => Math.round((performance.now() - startMs) / 100
 /** Runs one part, and returns its row of the table. */
 async function runPart(name, { short, seconds, seed, workers }, scalingFiles, interrupted) {
   const startMs = performance.now();
-  const onLine = (line) => console.log(`${name.padEnd(12)} | ${line}`);
+  const output = [];
+  const onLine = (line) => {
+    output.push(`${name.padEnd(12)} | ${line}`);
+    console.log(output.at(-1));
+  };
   const command = `npm run prove -- ${name} ${short ? "--short" : `--seconds ${seconds} --seed ${seed}`}`;
   onLine(`Starting: ${command}`);
   const row = { name, command, result: "failed" };
@@ -101,7 +105,7 @@ async function runPart(name, { short, seconds, seed, workers }, scalingFiles, in
   if (deadline.aborted) row.result = "timed out";
   if (interrupted.aborted) row.result = "interrupted";
   onLine(`Result: ${row.result}`);
-  return { ...row, elapsedSeconds: secondsSince(startMs) };
+  return { ...row, elapsedSeconds: secondsSince(startMs), lastLines: output.slice(-80) };
 }
 
 function printTable(rows) {
@@ -143,10 +147,13 @@ main(
     }
     await Promise.all(Array.from({ length: plan.partsAtOnce }, runWaitingParts));
 
+    const failed = [...rows.values()].filter(({ result }) => result !== "passed");
+    // The output of other parts has buried these lines, and a CI service may keep only the end of a log.
+    if (rows.size > 1)
+      for (const { name, lastLines } of failed) console.log([`\nThe last lines of ${name}:`, ...lastLines].join("\n"));
     printTable(plan.names.map((name) => rows.get(name) ?? { name, result: "not started" }));
     if (commit !== undefined) console.log(`\nCommit ${recordsPath} to keep these results.`);
-    const failed = [...rows.values()].filter(({ result }) => result !== "passed").map(({ name }) => name);
-    if (failed.length > 0) throw new Error(`these parts did not pass: ${failed.join(", ")}`);
+    if (failed.length > 0) throw new Error(`these parts did not pass: ${failed.map(({ name }) => name).join(", ")}`);
   },
   { help, options, allowPositionals: true },
 );
