@@ -52,6 +52,14 @@ test.each(["segments", "level"])(
       await add("expiring", secret);
       await complete(rest, "expiring", { result: secret });
     }
+    // A chain and a batch outlive their jobs.
+    const later = { payload: { word: "zqjsecretvkx" }, options: { tags: { word: "zqjsecretvkx" } } };
+    await rest.add("destroyed", {
+      chain: { steps: [{ queue: "destroyed" }, { queue: "next", ...later }], on_failure: { queue: "next", ...later } },
+    });
+    const batch = { callback_queue: "destroyed", callback_payload: later.payload, callback_options: later.options };
+    expect((await rest.post("enqueue/batch", { jobs: [{ queue: "batched" }], batch })).status).toBe(201);
+    await complete(rest, "batched");
     await server.advance(minuteMs); // This starts the first snapshot.
     await expect
       .poll(() => filesWith(server, "zqjsecretvkx").map((path) => dirname(path)))

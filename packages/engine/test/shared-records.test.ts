@@ -48,11 +48,16 @@ function textsUsed(kind: number, run: () => void): number {
   return count;
 }
 
-const large = JSON.stringify("x".repeat(2000));
-const first = (payloadJson: string, queue = "q"): EnqueueRequestInit => ({
-  queue,
+/** A chain's row has only the queues of its steps, so it takes many steps to make it large. */
+const large = 300;
+const first = (moreSteps: number): EnqueueRequestInit => ({
+  queue: "q",
   chainId: "c",
-  chain: { raw: true, steps: [{ queue, payloadJson }, { queue: "q" }, { queue: "q2" }], onExit: { queue: "q" } },
+  chain: {
+    raw: true,
+    steps: [{ queue: "q" }, { queue: "q" }, { queue: "q2" }, ...Array(moreSteps).fill({ queue: "q" })],
+    onExit: { queue: "q" },
+  },
 });
 const joining = (steps: number[]): EnqueueRequestInit[] =>
   steps.map((chainStep) => ({ queue: "q", chainId: "c", chainStep, chain: { raw: true, steps: [{ queue: "q" }] } }));
@@ -63,7 +68,7 @@ test("jobs that join a chain do not each copy it, nor make it grow for ever", ()
   add(bench, [first(large)]);
   expect(textsUsed(chainTable.kind, () => add(bench, joining(hundred)))).toBe(0);
   const small = new Bench();
-  add(small, [first("1"), ...joining(hundred), ...joining(hundred)]);
+  add(small, [first(0), ...joining(hundred), ...joining(hundred)]);
   expect(textsUsed(chainTable.kind, () => add(small, joining(hundred)))).toBe(0);
 });
 
@@ -103,14 +108,15 @@ test("chains that a request has made itself do not count for that", () => {
   expect(add(bench, [...ofChains(count, 1000), ...ofChains(count, 2)], "q*")).toHaveLength(2 * count);
 });
 
-test.each(["1", large])("a chain shows the newest job of each step, until it is purged (%#)", async (payload) => {
+test.each([0, large])("a chain shows the newest job of each step, until it is purged (%#)", async (moreSteps) => {
   const bench = new Bench();
-  const [zero] = add(bench, [first(payload)]);
+  const [zero] = add(bench, [first(moreSteps)]);
   const ids = add(bench, joining([...hundred.slice(0, 90), -1, -7, 1, 5000]));
   const restored = await bench.restored();
   restored.checkInvariants();
   const chain = restored.chain("acme::c")!;
-  expect([...chain.steps, chain.onExit!].map(({ jobId }) => jobId)).toEqual([zero, ids[92], "", ids[90]]);
+  const shown = [...chain.steps, chain.onExit!].map(({ jobId }) => jobId);
+  expect(shown).toEqual([zero, ids[92], "", ...Array(moreSteps).fill(""), ids[90]]);
   bench.apply(lease);
   bench.apply(ack([zero, ...ids]));
   bench.nowMs += 1000;

@@ -122,6 +122,7 @@ export function completeWhenDone(state: State, batch: Batch): void {
   batch.completedMs = state.nowMs;
   if (batch.callbackQueue)
     batch.callbackJobId = addJob(state, { queue: batch.callbackQueue, payload: batch.callbackPayload }).jobId;
+  batch.callbackPayload = "";
 }
 
 /**

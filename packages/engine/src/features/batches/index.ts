@@ -86,7 +86,7 @@ export interface BatchRecord extends OutcomeCounts {
   id: string;
   state: "open" | "running" | "completed";
   callbackQueue: string;
-  /** JSON text, or empty. */
+  /** JSON text. It is empty if there is none, or the batch has completed. */
   callbackPayload: Uint8Array;
   /** Empty until the callback has been added. */
   callbackJobId: string;
@@ -295,7 +295,7 @@ function completeIfDone(s: State, batch: Batch): void {
   });
 }
 
-/** Emits the event of a completed batch, and adds its callback. */
+/** Emits the event of a completed batch, and adds its callback. Its payload and options are then erased with that job. */
 function announceCompletion(s: State, batch: Batch): void {
   const value = batch.load();
   const { callbackQueue: queue } = value;
@@ -305,12 +305,11 @@ function announceCompletion(s: State, batch: Batch): void {
     queue === "" ? noQueueOf(s.namespaceNames[namespace]) : { name: fullQueueName(s, namespace, queue) },
   );
   s.setEventData({ batch_id: batch.key, total, succeeded, failed, cancelled, deleted });
-  if (queue === "") return;
   const w = new Writer(batch.byteLength);
   encodeEnqueueRequest(w, { queue, payloadJson: value.callbackPayload });
   putRaw(w, value.callbackOptions, 0, value.callbackOptions.length); // JobOptions has the field numbers of EnqueueRequest.
-  const job = insertFollowUp(s, w.view());
-  if (job !== undefined) batch.save({ ...value, callbackJobId: formatJobId(job.createdMs, job.seq) });
+  const job = queue === "" ? undefined : insertFollowUp(s, w.view());
+  batch.save({ callbackQueue: queue, callbackJobId: job && formatJobId(job.createdMs, job.seq) });
 }
 
 function batchState(batch: Batch): BatchRecord["state"] {

@@ -42,6 +42,7 @@ import {
   onFailureStep,
   removeChain,
   stepQueues,
+  withOnlyQueues,
 } from "./tables.js";
 
 const inChain = jobFlag(2);
@@ -134,7 +135,8 @@ function joinChain(s: State, row: number, r: EnqueueRequestReader, _queue: Queue
     : entityId("chn_", s.logTimeMs, s.entities.nextSerial);
   let chain = findNamed(s, chainTable, id, tenantOfJob(s, row));
   if (chain === undefined) {
-    chain = addNamed(s, chainTable, id, encode(ChainFactsSchema, { chain: r.buf.subarray(r.chainStart, r.chainEnd) }));
+    const queues = withOnlyQueues(r.buf.subarray(r.chainStart, r.chainEnd));
+    chain = addNamed(s, chainTable, id, encode(ChainFactsSchema, { chain: queues }));
     chain.createdMs = s.logTimeMs;
   }
   if (r.chainStep > chain.step) chain.step = r.chainStep;

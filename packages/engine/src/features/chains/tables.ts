@@ -3,8 +3,9 @@
 // The jobs of a chain are appended to its value while that is short, which takes the least memory. Each change copies
 // and hashes the value, so later jobs get rows of their own: one for each step, in a list that starts at the chain.
 
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type ChainFacts, ChainFactsSchema } from "@corvo/gen/corvo/internal/v1/batch_pb.js";
-import { ChainReader, ChainStepReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { ChainReader, ChainStepReader, encodeChain } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits } from "@corvo/protocol";
 import type { JobRef } from "../../core/hooks.js";
 import type { State } from "../../core/state.js";
@@ -53,6 +54,19 @@ export function stepQueues(chain: Uint8Array): { number: number; queue: Uint8Arr
   if (spec.hasOnFailure) steps.push(read(onFailureStep, spec.onFailureStart, spec.onFailureEnd));
   if (spec.hasOnExit) steps.push(read(onExitStep, spec.onExitStart, spec.onExitEnd));
   return steps;
+}
+
+/** Returns an encoded `Chain` with only its queues. A chain's row outlives its jobs, so it must not keep their data. */
+export function withOnlyQueues(chain: Uint8Array): Uint8Array {
+  const all = stepQueues(chain);
+  const handler = (step: number) => all.find(({ number }) => number === step);
+  const w = new Writer(256);
+  encodeChain(w, {
+    steps: all.filter(({ number }) => number >= 0),
+    onFailure: handler(onFailureStep),
+    onExit: handler(onExitStep),
+  });
+  return w.view();
 }
 
 /** The newest job of one step. The key is the chain's serial and the step. `nextJob` is the serial of another such row. */
