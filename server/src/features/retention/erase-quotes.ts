@@ -20,7 +20,8 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
   const jobSeqs: bigint[] = [];
   for (const [seq, createdMs] of replica.engine.quotedJobs())
     if (replica.serving && (await isGone([own], formatJobId(createdMs, seq)))) jobSeqs.push(BigInt(seq));
-  // Shard 0 has the audit log. Once the next command is applied, this node knows every job that these notes are about.
+  // The audit log is in shard 0, and its notes are read before the next command is submitted. This shard's replica has
+  // then applied everything that happened before those notes, so a job that it cannot find is really gone.
   const { engine } = all[0].replica;
   const notes = engine.auditedJobNotes();
   await submit(replica, { jobSeqs, firstEventSeq });
