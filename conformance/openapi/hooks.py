@@ -45,11 +45,17 @@ def tester_has_access(context, response, case):
     assert response.status_code not in (401, 403) and not limited, "The tester's key was refused"
 
 
+def rejects_an_update(case, response):
+    """`WriteSteps` reports an invalid update in that update's result, because the others still take effect."""
+    results = response.json().get("results", []) if case.path == "/api/v1/steps" else []
+    return any(result.get("error", {}).get("code") == "invalid_argument" for result in results)
+
+
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
     """Returns False for a finding that is expected for one of the reasons above."""
     if type(failure).__name__ == "AcceptedNegativeData":
-        return not UNUSUAL_URL.search(failure.message)
+        return not UNUSUAL_URL.search(failure.message) and not rejects_an_update(case, response)
     if type(failure).__name__ != "RejectedPositiveData" or response.status_code != 400:
         return True
     error = response.json()
@@ -63,6 +69,8 @@ def filter_failure(context, failure, case, response):
         return False  # the document gives no range, because the number of shards depends on a flag
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False
+    if error.get("reason") == "WRONG_STATE":
+        return False  # no schema can describe the state of a job
     sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)
     if BYTES.search(error["error"]) and not sent.isascii():
         return False

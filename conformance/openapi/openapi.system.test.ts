@@ -36,8 +36,8 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
-  // An unknown job is reported before the fields that conflict with `keep`. The SDKs' cases check both errors.
-  "/api/v1/jobs/{job_id}/step": { keep: false },
+  // These requests name a running job, and any other values would name somebody else's lease.
+  "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0 },
 };
 
 let server: TestServer;
@@ -72,6 +72,7 @@ async function checkOperation(described: Described, seed: number): Promise<void>
 
   const faults: string[] = [];
   const check = async (request: Request, isExpected: (answer: Answer) => boolean, what: string): Promise<void> => {
+    if (described.template === "/api/v1/jobs/{job_id}/step") request = await withRunningJob(request);
     const path = pathOf(described, request);
     const answer = await send(described.method, path, request.body);
     if (!isExpected(answer)) faults.push(`${what.slice(0, 200)} got ${answer.status} ${answer.text.slice(0, 200)}`);
@@ -87,6 +88,14 @@ async function checkOperation(described: Described, seed: number): Promise<void>
       await check(request, ({ status }) => status === 400, `${name} = ${JSON.stringify(value)}`);
     }
   expect(faults, `CORVO_SEED=${seed} generated ${JSON.stringify(valid)}`).toEqual([]);
+}
+
+/** Makes a request name a running job, because an unknown job is reported before the fields that conflict with `keep`. */
+async function withRunningJob(request: Request): Promise<Request> {
+  const rest = server.rest.with(headers);
+  await rest.add("running");
+  const { job_id } = await rest.take("running");
+  return { ...request, path: { job_id } };
 }
 
 /** Returns the parameters of an operation as the schema of an object. */

@@ -648,7 +648,8 @@ type SetRetentionOptions struct {
 	Cancelled *time.Duration
 
 	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest
-	// finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+	// finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest
+	// allowed value is 9,007,199,254,740,991.
 	MaxBytes *int64
 }
 
@@ -2845,7 +2846,8 @@ type BatchInfo struct {
 	// CallbackQueue is the queue for the callback job. It is empty if the batch has no callback.
 	CallbackQueue string
 
-	// CallbackPayload is the payload of the callback job.
+	// CallbackPayload is the payload of the callback job. Once the batch has completed, only that job has the
+	// payload, so that deleting the job erases it.
 	CallbackPayload json.RawMessage
 
 	// CallbackJobID is the ID of the callback job, once it has been enqueued.

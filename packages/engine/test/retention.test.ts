@@ -143,12 +143,6 @@ test("the server's limit in bytes deletes jobs of the namespaces that use the mo
   expect(await server.differsAfterRestart()).toBeUndefined();
 });
 
-test("a limit in bytes that could not be returned exactly is rejected", () => {
-  const server = new Server();
-  expect(() => server.setRetention({ name: "q", maxBytes: 2n ** 63n - 1n })).toThrow(/max_bytes.*send 0/);
-  expect(server.engine.queues()).toEqual([]);
-});
-
 test("the old record of a job stays invalid when an earlier cohort could grow past it", () => {
   const server = new Server();
   server.setRetention({ name: "q", completedMs: 0n, cancelledMs: BigInt(10 * hourMs) });

@@ -599,7 +599,10 @@ export interface BatchInfo {
   deleted: number;
   /** The queue for the callback job. It is empty if the batch has no callback. */
   callbackQueue: string;
-  /** The payload of the callback job. */
+  /**
+   * The payload of the callback job. Once the batch has completed, only that job has the payload, so that
+   * deleting the job erases it.
+   */
   callbackPayload: unknown;
   /** The JSON text of `callbackPayload`, which keeps every digit of large integers. It is empty if there is no value. */
   callbackPayloadJson: string;
@@ -2397,7 +2400,8 @@ export interface SetRetentionOptions extends ChangeOptions {
   cancelledMs?: number;
   /**
    * The most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest finished jobs are
-   * deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+   * deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
+   * 9,007,199,254,740,991.
    */
   maxBytes?: number;
 }

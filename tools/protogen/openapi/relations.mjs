@@ -27,7 +27,8 @@ const moments = ["created", "scheduled", "started", "completed", "expire"]
 
 /** These restrictions apply to a job inside a list of jobs or inside a schedule. */
 const whole = { validate_only: { enum: [false, null] } };
-const dependent = { depends_on: { type: ["array", "null"], maxItems: 0 } };
+const noItems = { type: ["array", "null"], maxItems: 0 };
+const dependent = { depends_on: noItems };
 const undelayed = { delay_ms: { enum: [0, "0", null] } };
 const withoutRequestId = { request_id: { enum: ["", null] } };
 const ofSchedule = {
@@ -104,6 +105,21 @@ const completes = {
   anyOf: [given("agent_status"), { properties: { ack_status: notUnfinished } }],
 };
 
+const someObject = { type: "object" };
+/** A step's write has exactly one of these fields. */
+const stepChanges = {
+  ...every("run wait call settle", someObject),
+  reserve_usd: { type: "number", exclusiveMinimum: 0 },
+};
+/** A child is always a new job that belongs only to its step. */
+const ofChild = {
+  ...whole,
+  ...dependent,
+  ...neverMerged,
+  ...every("unique_key idempotency_key request_id chain_id batch_id parent_id", noText),
+  ...every("chain chain_step chain_config ending", { type: "null" }),
+};
+
 export const relations = {
   EnqueueRequest: [
     whenGiven("ending", { properties: ended }),
@@ -168,6 +184,15 @@ export const relations = {
     eachJob({ ...whole, ...dependent }),
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],
+  StepUpdate: [oneOf({ fence: { not: zero } })],
+  StepWrite: [{ oneOf: oneOf(stepChanges).anyOf }],
+  // A result counts as given even if it is `null`.
+  StepOutcome: [implies(given("error"), { not: { required: ["result"] } })],
+  StepWait: [
+    whenGiven("deadline", { properties: { timeout_ms: { type: "null" } } }),
+    implies(given("question"), { properties: every("signals steps", noItems) }),
+  ],
+  StepCall: [oneOf({ job: { ...someObject, properties: ofChild } })],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
   DeclareSchedulesRequest: [
     { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId } } } } },

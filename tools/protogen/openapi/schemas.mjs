@@ -1,5 +1,6 @@
 // Converts protobuf messages and enums to the JSON Schemas of their REST form. A message can have different schemas in
 // a request and in a response, because different fields are required.
+import { isDeepStrictEqual } from "node:util";
 import { ScalarType } from "@bufbuild/protobuf";
 import { getComments } from "@bufbuild/protoplugin";
 import { isStrictMethod } from "../../../packages/transport/src/descriptors/access.ts";
@@ -11,6 +12,9 @@ import { excluded, needsSomeField, relations } from "./relations.mjs";
 /** Collects the schemas of a document. Each schema is created and named when it is first used. */
 export class Schemas {
   #made = new Map();
+  /** The names of the request bodies that reject unknown fields, and of those that ignore them. */
+  #strictBodies = new Set();
+  #lenientBodies = new Set();
   /** The operation IDs that are already taken. */
   operations = new Set();
 
@@ -20,7 +24,26 @@ export class Schemas {
 
   /** Returns all schemas that have been used, by name. */
   components() {
+    const lenient = new Set(this.#lenientBodies);
+    for (const name of lenient) mapReferences(this.#made.get(name), (inner) => lenient.add(inner) && inner);
+    for (const name of this.#strictBodies) this.#forbidUnknownFields(name, lenient);
     return Object.fromEntries([...this.#made].sort(([a], [b]) => (a < b ? -1 : 1)));
+  }
+
+  /**
+   * Forbids unknown fields at every depth of a schema, and returns its name. A schema that is also part of a lenient
+   * request stays as it is, and gets a strict copy.
+   */
+  #forbidUnknownFields(name, lenient) {
+    const schema = this.#made.get(name);
+    if (schema.properties === undefined) return name;
+    const strict = {
+      ...mapReferences(schema, (inner) => this.#forbidUnknownFields(inner, lenient)),
+      additionalProperties: false,
+    };
+    const strictName = lenient.has(name) && !isDeepStrictEqual(strict, schema) ? `Strict${name}` : name;
+    this.#made.set(strictName, strict);
+    return strictName;
   }
 
   /**
@@ -63,8 +86,8 @@ export class Schemas {
   body(method, held) {
     const desc = method.input;
     const schema = this.message(desc, false, held);
-    if (isStrictMethod(method, this.extensions))
-      this.#made.get(schema.$ref.split("/").pop()).additionalProperties = false;
+    const bodies = isStrictMethod(method, this.extensions) ? this.#strictBodies : this.#lenientBodies;
+    bodies.add(schema.$ref.split("/").pop());
     const required = restFields(desc, this.extensions).some((f) => !held.has(f.desc.name) && this.isRequired(f.desc));
     return required || needsSomeField(desc.name) ? schema : orNull(schema);
   }
@@ -191,6 +214,18 @@ function wide(desc, schema) {
     type: ["integer", "string"],
     pattern: `^(?:0|${schema.minimum === 0 ? "" : "-?"}[1-9][0-9]{0,${digits - 1}})$`,
   };
+}
+
+/** Returns a copy of a schema in which `rename` has replaced the name in each reference. */
+function mapReferences(node, rename) {
+  if (Array.isArray(node)) return node.map((item) => mapReferences(item, rename));
+  if (typeof node !== "object" || node === null) return node;
+  return Object.fromEntries(
+    Object.entries(node).map(([key, value]) => [
+      key,
+      key === "$ref" ? value.replace(/[^/]+$/, (name) => rename(name)) : mapReferences(value, rename),
+    ]),
+  );
 }
 
 /** Extends a schema so that it also allows null. */

@@ -488,7 +488,8 @@ type Batch struct {
 	Deleted int64 `protobuf:"varint,8,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// The queue for the callback job. It is empty if the batch has no callback.
 	CallbackQueue string `protobuf:"bytes,9,opt,name=callback_queue,json=callbackQueue,proto3" json:"callback_queue,omitempty"`
-	// The payload of the callback job.
+	// The payload of the callback job. Once the batch has completed, only that job has the payload, so that deleting the
+	// job erases it.
 	CallbackPayloadJson string `protobuf:"bytes,10,opt,name=callback_payload_json,json=callbackPayloadJson,proto3" json:"callback_payload_json,omitempty"`
 	// The ID of the callback job, once it has been enqueued.
 	CallbackJobId string `protobuf:"bytes,11,opt,name=callback_job_id,json=callbackJobId,proto3" json:"callback_job_id,omitempty"`

@@ -679,7 +679,7 @@ export const methods = {
     {"name":"completed_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long completed jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"dead_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long dead jobs are kept.","With 0, they are deleted after one to three seconds."]},
     {"name":"cancelled_ms","kind":"milliseconds","optional":true,"min":0,"max":3162240000000,"help":["How long cancelled jobs are kept.","With 0, they are deleted after one to three seconds."]},
-    {"name":"max_bytes","kind":"integer","optional":true,"min":0,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above it, the oldest finished jobs are deleted early.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
+    {"name":"max_bytes","kind":"integer","optional":true,"min":0,"max":9007199254740991,"help":["The most disk space that the queue's finished jobs may use, in bytes.","Above it, the oldest finished jobs are deleted early.","Unfinished jobs are never deleted.","Pass 0 to remove the limit."]},
   ]},
   removeRetention: {"routes":[{"verb":"DELETE","path":"/api/v1/queues/{name}/retention","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the queue."]},

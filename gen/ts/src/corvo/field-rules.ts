@@ -696,7 +696,7 @@ export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
   completedMs: { ...noRules, min: 0, max: 3162240000000 },
   deadMs: { ...noRules, min: 0, max: 3162240000000 },
   cancelledMs: { ...noRules, min: 0, max: 3162240000000 },
-  maxBytes: { ...noRules, min: 0 },
+  maxBytes: { ...noRules, min: 0, max: 9007199254740991 },
   requestId: { ...noRules, maxLength: 128 },
 }))();
 

@@ -27,12 +27,6 @@ const { method } = StorageService;
 export const retentionCommands = [
   command(method.setRetention, (s, { name, completedMs, deadMs, cancelledMs, maxBytes }) => {
     const durations = [completedMs, deadMs, cancelledMs];
-    if (maxBytes !== undefined && maxBytes > Number.MAX_SAFE_INTEGER)
-      return refuse(
-        "INVALID_VALUE",
-        `Invalid max_bytes ${maxBytes}: the maximum is ${Number.MAX_SAFE_INTEGER}. To remove the limit, send 0.`,
-        { field: "max_bytes" },
-      );
     const queue = getOrCreateQueue(s, name);
     if (isRefusal(queue)) return queue;
     const before = queue.retention;

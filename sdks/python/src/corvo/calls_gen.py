@@ -2097,7 +2097,7 @@ class ClientBase(Calls):
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
                 oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
-                limit.
+                limit. The largest allowed value is 9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3521,7 +3521,7 @@ class SyncClientBase(SyncCalls):
                 three seconds. The longest allowed duration is 36,600 days.
             max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
                 oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
-                limit.
+                limit. The largest allowed value is 9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """

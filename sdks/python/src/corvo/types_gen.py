@@ -1048,7 +1048,9 @@ class BatchInfo:
 
     @property
     def callback_payload(self) -> Any:
-        """The payload of the callback job."""
+        """The payload of the callback job. Once the batch has completed, only that job has the payload, so that
+        deleting the job erases it.
+        """
         value: Any = convert.parsed(self.callback_payload_json)
         return value
 

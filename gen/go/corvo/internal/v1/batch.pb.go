@@ -100,7 +100,7 @@ func (x *BatchFacts) GetCallbackOptions() []byte {
 // Text of a chain.
 type ChainFacts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The corvo.v1.Chain, as received.
+	// The encoded `corvo.v1.Chain`, with only the queue of each step.
 	Chain []byte `protobuf:"bytes,1,opt,name=chain,proto3" json:"chain,omitempty"`
 	// Jobs that it added, in the order of their creation.
 	Jobs          []*ChainJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`

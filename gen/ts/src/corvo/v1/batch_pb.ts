@@ -336,7 +336,8 @@ export type Batch = Message<"corvo.v1.Batch"> & {
   callbackQueue: string;
 
   /**
-   * The payload of the callback job.
+   * The payload of the callback job. Once the batch has completed, only that job has the payload, so that deleting the
+   * job erases it.
    *
    * @generated from field: string callback_payload_json = 10;
    */

@@ -64,7 +64,7 @@ export const BatchFactsSchema: GenMessage<BatchFacts> = /*@__PURE__*/
  */
 export type ChainFacts = Message<"corvo.internal.v1.ChainFacts"> & {
   /**
-   * The corvo.v1.Chain, as received.
+   * The encoded `corvo.v1.Chain`, with only the queue of each step.
    *
    * @generated from field: bytes chain = 1;
    */
