@@ -65,7 +65,7 @@ def filter_failure(context, failure, case, response):
         return False  # a search's cursor must come from an earlier response
     if "must be your own ID" in error["error"] or "an update cannot change that" in error["error"]:
         return False  # a job's creator depends on the caller, and a webhook's namespace on an earlier request
-    if re.match(r'Invalid value -?[1-9]\d* for "shard"', error["error"]):
+    if re.match(r'Invalid (value -?[1-9]\d* for "shard"|shard -?[1-9]\d*:)', error["error"]):
         return False  # the document gives no range, because the number of shards depends on a flag
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False

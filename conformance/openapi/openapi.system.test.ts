@@ -45,6 +45,7 @@ let headers: Record<string, string>;
 beforeAll(async () => {
   server = await serve({ "webhook-allow-private": "true" });
   headers = { "x-api-key": (await server.rest.post("auth/keys", { name: "tester", role: "admin" })).json.api_key };
+  await server.rest.post("namespaces", { name: "running" }, headers);
 });
 
 test("the server serves the generated document", async () => {
@@ -72,8 +73,8 @@ async function checkOperation(described: Described, seed: number): Promise<void>
 
   const faults: string[] = [];
   const check = async (request: Request, isExpected: (answer: Answer) => boolean, what: string): Promise<void> => {
-    if (described.template === "/api/v1/jobs/{job_id}/step") request = await withRunningJob(request);
-    const path = pathOf(described, request);
+    const needsJob = described.template === "/api/v1/jobs/{job_id}/step";
+    const path = pathOf(described, needsJob ? await withRunningJob(request) : request);
     const answer = await send(described.method, path, request.body);
     if (!isExpected(answer)) faults.push(`${what.slice(0, 200)} got ${answer.status} ${answer.text.slice(0, 200)}`);
     faults.push(...api.faults(described.method, path, request.body, answer));
@@ -90,9 +91,12 @@ async function checkOperation(described: Described, seed: number): Promise<void>
   expect(faults, `CORVO_SEED=${seed} generated ${JSON.stringify(valid)}`).toEqual([]);
 }
 
-/** Makes a request name a running job, because an unknown job is reported before the fields that conflict with `keep`. */
+/**
+ * Makes a request name a running job, because an unknown job is reported before the fields that conflict with `keep`.
+ * The job has a namespace of its own, where the budgets of other requests cannot hold it.
+ */
 async function withRunningJob(request: Request): Promise<Request> {
-  const rest = server.rest.with(headers);
+  const rest = server.rest.with({ ...headers, "X-Corvo-Namespace": "running" });
   await rest.add("running");
   const { job_id } = await rest.take("running");
   return { ...request, path: { job_id } };

@@ -123,18 +123,17 @@ export class Schemas {
   #shape(desc, rules, isResponse) {
     const limits = fieldRules(desc, this.extensions.field);
     if (rules.jsonText) return rules.jsonObject ? { type: "object", ...formatted(limits) } : {};
+    const one = this.#one(desc, isResponse);
+    // This changes the shared schema, which is safe because no other request contains the message.
+    if (rules.knownOnly && !isResponse) this.#made.get(one.$ref.split("/").pop()).additionalProperties = false;
     if (desc.fieldKind === "list") {
-      const items = this.#one(desc, isResponse);
       const list = {
         type: "array",
-        items: isResponse || limits.items === undefined ? items : limited(items, limits.items),
+        items: isResponse || limits.items === undefined ? one : limited(one, limits.items),
       };
       return isResponse ? list : limited(list, limits);
     }
-    const one = this.#one(desc, isResponse);
     if (isResponse) return desc.fieldKind === "map" ? { type: "object", additionalProperties: one } : one;
-    // This changes the shared schema, which is safe because no other request contains the message.
-    if (rules.knownOnly) this.#made.get(desc.message.name).additionalProperties = false;
     if (desc.fieldKind === "map") {
       const map = { type: "object", additionalProperties: desc.message === undefined ? one : orNull(one) };
       return rules.listKey === "" ? map : { anyOf: [map, { type: "array", items: this.#keyed(desc.message, rules) }] };
