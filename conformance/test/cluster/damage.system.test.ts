@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemClock } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
@@ -46,11 +46,12 @@ async function healed(nodes: readonly ClusterNode[]): Promise<void> {
     await until(async () => readdirSync(dataDirOf(node)).every((name) => !name.startsWith("before-")));
 }
 
-/** A member starts again after it has got a copy, and refuses calls meanwhile. */
+/** Requests get status 503 while a node restarts after it has got a copy, and during an election. */
 function jobOnceStarted(node: ClusterNode, id: string): Promise<object> {
   return until(async () => {
-    const { json, text } = await node.rest.get(`jobs/${id}`);
-    return !text.includes("the node is starting") && json;
+    const { status, json, text } = await node.rest.get(`jobs/${id}`);
+    expect([200, 503], text).toContain(status);
+    return status === 200 && json;
   });
 }
 
@@ -157,6 +158,9 @@ test.runIf(proving)("members with damaged data get those of the others, without 
   // Finished jobs are damaged while their node leads.
   const leader = await leaderOf(nodes);
   const archive = join(dataDirOf(leader), "snapshots/archive/0000000001.seg");
+  // A few small records can stay in a buffer for a long time. A backup makes the node write them to the file.
+  expect((await leader.rest.get("admin/backup?format=archive")).status).toBe(200);
+  expect(statSync(archive).size).toBeGreaterThan(200);
   writeFileSync(archive, readFileSync(archive).fill(0x5a, 200));
   const refusals = new Set<string>();
   await until(async () => {
