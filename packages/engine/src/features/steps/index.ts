@@ -18,14 +18,8 @@ import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
 import { questionRules } from "./questions.js";
 import { archivedSteps, currentCursor, liveSteps } from "./read.js";
-import {
-  clearSteps,
-  removeUnhandledFailures,
-  retryRefusal,
-  reviseSteps,
-  revisionRefusal,
-  reviveSteps,
-} from "./retry.js";
+import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
+import { retryRefusal } from "./selection.js";
 import {
   findJournal,
   findRun,

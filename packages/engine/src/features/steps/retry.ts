@@ -1,11 +1,10 @@
-// Decides which steps a job keeps when it is retried or revised. A step follows another one if that one had finished when
-// the worker started the step. A failure that something follows was handled by the job, so by default it is kept.
+// Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
-import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
+import { quoted, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument } from "../../core/document.js";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
@@ -18,7 +17,6 @@ import { tenantOf } from "../../core/tenant.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
 import { addHold, descendantHold, holdLater } from "../../lifecycle/holds.js";
 import { descendantsOf } from "../../lifecycle/inheritance.js";
-import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
 import { cancelOpenSteps, wasMovedOutOfReach } from "./calls.js";
 import {
@@ -32,6 +30,7 @@ import {
   timestampMs,
   workOfRow,
 } from "./records.js";
+import { hasLostWinner, noSuchStep, selectFrom, selectRepeated, selectUnhandledFailures } from "./selection.js";
 import {
   findOrAddRun,
   findRun,
@@ -50,12 +49,6 @@ const duplicatesChild = "the job would call a child job again, although the earl
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
-
-export function retryRefusal(s: State, job: ArchivedJobReader): Refusal | undefined {
-  const { fromStep } = retryOptions(s.command);
-  if (fromStep === "" || findRecord(archivedOwnedRecords(stepTable, job), fromStep) !== undefined) return undefined;
-  return noSuchStep(formatJobId(job.createdMs, job.seq), fromStep);
-}
 
 export function revisionRefusal(s: State, row: number, revision: Revision): Refusal | undefined {
   const { hasNewInput, fromStep, fromStart, keepSteps } = revision;
@@ -81,39 +74,6 @@ function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | 
     return refuse("WRONG_STATE", message, { field: "from_step" });
   }
   return undefined;
-}
-
-function noSuchStep(id: string, fromStep: string): Refusal {
-  const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo steps ${id}\` to list its steps.`;
-  return refuse("NOT_FOUND", message, { field: "from_step" });
-}
-
-function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | undefined {
-  return steps.find((bytes) => nameOf(record.read(bytes)) === name);
-}
-
-/** Returns a test for the completed and failed steps that the current command runs again. */
-function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const { fromStep, fromStart } = retryOptions(s.command);
-  if (fromStep !== "") return selectFrom(steps, fromStep);
-  if (fromStart || job.state === JobState.completed) return () => true;
-  return selectUnhandledFailures(steps);
-}
-
-/** Selects a step and those that follow it. Nothing follows an open step. */
-function selectFrom(steps: Uint8Array[], name: string): (r: StepRecordReader) => boolean {
-  const from = record.read(findRecord(steps, name)!).finishedVersion || Infinity;
-  return (r) => r.afterVersion >= from || nameOf(r) === name;
-}
-
-function selectUnhandledFailures(steps: Uint8Array[]): (r: StepRecordReader) => boolean {
-  const followedUpTo = steps.reduce((max, bytes) => Math.max(max, record.read(bytes).afterVersion), 0);
-  return (r) => r.state === StepState.FAILED && r.finishedVersion > followedUpTo;
-}
-
-/** A race must be decided again if its winner runs again. The winner finished earlier, so it was removed earlier. */
-function hasLostWinner(r: StepRecordReader, removed: ReadonlySet<string>): boolean {
-  return r.trigger === WaitTrigger.STEP && removed.has(textOf(r.buf, r.triggerNameStart, r.triggerNameEnd));
 }
 
 /** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
