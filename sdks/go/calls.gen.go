@@ -2728,7 +2728,7 @@ func encodeJobFilter(check *argumentCheck, value JobFilter) *corvov1.SearchFilte
 	message.Sequence = notEmptyText(check, "sequence", value.Sequence)
 	message.LimitName = notEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
-	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"), func(item HoldKind) string { return string(item) })
+	message.HoldKind = mapList(checkedWords(check, "hold_kind", notEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"), func(item HoldKind) string { return string(item) })
 	message.Suspended = value.Suspended
 	return message
 }
@@ -5929,10 +5929,8 @@ const (
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKindImported HoldKind = "imported"
 
-	// The job was retried, and may repeat the work of a child job that was held or rejected.
-	HoldKindDescendant HoldKind = "descendant"
-
-	// The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
+	// The job was retried or revised, and would repeat work under an earlier approval, or replace a child job
+	// although one of its descendants was held, rejected or moved.
 	HoldKindRepetition HoldKind = "repetition"
 )
 

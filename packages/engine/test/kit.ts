@@ -1,7 +1,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, EntryWriter, mayNeedArchive, parseJobId, type Refusal, Verb } from "@corvo/protocol";
+import { commandFlags, EntryWriter, mayNeedArchive, parseJobId, type Refusal, type Verb } from "@corvo/protocol";
 import { keyOfValue } from "../src/core/tables/value-reference.js";
 import { type ArchivePlace, Engine, type EngineOptions, ValueUnreadable } from "../src/index.js";
 
@@ -132,9 +132,8 @@ export class Bench {
     { verb, body = new Uint8Array(0), namespace, queueScope }: CommandGiven,
     found?: { place: ArchivePlace; bytes: Uint8Array },
   ) {
-    if (verb !== Verb.REPLAY) return [];
-    const reads = namespace === undefined ? this.engine : this.engine.reads({ flags: 0, namespace, queueScope });
-    const values = reads.valuesToReplay(body, found);
+    const flags = namespace === undefined ? commandFlags.allNamespaces : 0;
+    const values = this.engine.valuesToAttach({ verb, body, flags, namespace: namespace ?? "", queueScope }, found);
     if (values instanceof ValueUnreadable) throw values;
     return values;
   }

@@ -4,12 +4,14 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeApproveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodeWriteStepsRequest, type StepUpdateInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import { SignalJobRequestSchema, WriteStepsResponseSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import {
   encodeAckBatchRequest,
   encodeEnqueueBatchRequest,
+  encodeFailRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { FetchBatchResponseSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -63,6 +65,22 @@ class StepBench extends Bench {
     this.apply(commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items }));
   }
 
+  retry({ jobId }: Lease): void {
+    expect(this.apply(commandOf(Verb.RETRY, encodeRetryJobRequest, { jobId })).refusal).toBeUndefined();
+  }
+
+  kill(lease: Lease): void {
+    this.apply(commandOf(Verb.FAIL, encodeFailRequest, { ...lease, final: true }));
+  }
+
+  /** Continues the dormant calls like the leader, and returns the reasons of the errors. */
+  continueCalls() {
+    const calls = this.engine.callsToContinue(Infinity, new Set());
+    return calls.map(
+      (call) => this.apply(commandOf(Verb.CONTINUE_CALL, encodeContinueCallCommand, call)).refusal?.reason,
+    );
+  }
+
   allSteps(jobId: string) {
     const pages = [listSteps(this, jobId)!];
     while (pages.at(-1)!.hasMore) pages.push(listSteps(this, jobId, pages.at(-1)!.cursor)!);
@@ -102,6 +120,55 @@ test("the children of a finished parent are cancelled in portions", () => {
     bench.apply({ verb: Verb.TICK });
   }
   expect(bench.engine.nextTimerMs()).toBe(Infinity);
+});
+
+test("a retry keeps the children that were still to be cancelled, and continues the others once memory has room", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  bench.write(
+    job,
+    times(1100, (i) => `call:c${i}:child`),
+  );
+  bench.kill(job);
+  bench.retry(job);
+  bench.apply({ verb: Verb.TICK });
+  bench.fetch("q");
+  bench.freeMemoryBytes = 0;
+  expect(bench.continueCalls()).toEqual(times(1000, () => "MEMORY_FULL"));
+  bench.freeMemoryBytes = undefined;
+  bench.continueCalls();
+  expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(1100);
+  bench.engine.checkInvariants();
+});
+
+test("a child whose result does not fit does not run again when its parent is retried", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  const large = json(limits.payloadBytesMax);
+  bench.write(job, [...times(31, (i) => `run:r${i}:${large}`), "call:c:child"]);
+  bench.ack(bench.fetch("child"), large);
+  bench.kill(job);
+  bench.retry(job);
+  bench.fetch("q");
+  expect(bench.continueCalls()).toEqual([undefined]);
+  expect(bench.fetch("child")).toEqual([]);
+  expect(bench.allSteps(job.jobId).at(-1)?.errorReason).toBe("TOO_LARGE");
+});
+
+test("a continued call gets a result that its child has stored as a value", () => {
+  const bench = new StepBench();
+  const [job] = bench.start();
+  bench.write(job, ["detach:c:child"]);
+  bench.kill(job);
+  const [child] = bench.fetch("child");
+  bench.ack([child], json(2000));
+  bench.retry(child); // This turns the result into a value, which an ack without a result keeps.
+  const ack = commandOf(Verb.ACK_BATCH, encodeAckBatchRequest, { items: bench.fetch("child") });
+  bench.apply({ ...ack, flags: commandFlags.absentResult });
+  bench.retry(job);
+  bench.fetch("q");
+  expect(bench.continueCalls()).toEqual([undefined]);
+  expect(bench.allSteps(job.jobId)[0].resultJson).toBe(json(2000));
 });
 
 test("steps, signals and the results of children share one size limit, and large ones stay on disk", () => {
@@ -213,6 +280,8 @@ function randomUpdate(dice: Dice, lease: Lease): StepUpdateInit {
 
 function randomStepCommand(bench: StepBench, dice: Dice, parents: string[]): CommandGiven {
   const jobId = dice.one(parents.slice(-8));
+  const [dormant] = bench.engine.callsToContinue(1, new Set());
+  if (dormant && dice.chance(50)) return commandOf(Verb.CONTINUE_CALL, encodeContinueCallCommand, dormant);
   if (dice.chance(25)) return signalCommand(jobId, dice.one([..."uvwxyz"]), json(dice.one([1, 2000])));
   if (dice.chance(40)) {
     const verb = dice.one([Verb.RETRY, Verb.RETRY, Verb.CANCEL, Verb.HOLD, Verb.APPROVE, Verb.APPROVE, Verb.REJECT]);

@@ -4,9 +4,12 @@
 // shows the records that have changed since the job's previous `write`. `steps A` lists all records. These are the words:
 //
 //   run:NAME:RESULT:USD   failed:NAME   sleep:NAME:MS   wait:NAME:SIGNALS:MS   first:NAME:STEPS:SIGNALS   ask:NAME:QUESTION:MS
-//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   reserve:NAME:USD   settle:NAME:USD
+//   call:NAME:QUEUE:SEQUENCE   detach:NAME:QUEUE   later:NAME:QUEUE:MS   reserve:NAME:USD   settle:NAME:USD
+//
+// `continue-calls` does what the leader does by itself after a retried job has got its lease.
 
 import { fromBinary } from "@bufbuild/protobuf";
+import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeWriteStepsRequest, type StepWriteInit } from "@corvo/gen/corvo/v1/step_fast.js";
 import {
   type StepRecord,
@@ -16,6 +19,7 @@ import {
   WriteStepsResponseSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
 import { parseJobId, Verb } from "@corvo/protocol";
+import { jobStateNames } from "../src/core/tables/job-table.js";
 import type { Bench } from "./kit.js";
 import type { TranscriptNames } from "./transcript-names.js";
 import type { LineTools } from "./transcript-schedules.js";
@@ -30,6 +34,7 @@ export function stepLine(
   words: string[],
   args: Map<string, string>,
 ): string | undefined {
+  if (verb === "continue-calls") return continueCalls(tools);
   if (verb !== "write" && verb !== "steps") return undefined;
   const { bench, names, given, told } = tools;
   const jobId = names.jobId(words[0]);
@@ -66,6 +71,17 @@ export function stepLine(
   );
 }
 
+/** Continues the dormant calls as the leader would, and shows the state of each child afterwards. */
+function continueCalls({ bench, names, given, told }: LineTools & { names: TranscriptNames }): string {
+  const outcomes = bench.engine.callsToContinue(100, new Set()).map((call) =>
+    told(
+      given(Verb.CONTINUE_CALL, (w) => encodeContinueCallCommand(w, call)),
+      () => `${call.jobId} ${jobStateNames[bench.job(call.jobId)?.state ?? 0] || "gone"}`,
+    ),
+  );
+  return names.text(outcomes.join(", ") || "none");
+}
+
 export function parseWrite(word: string): StepWriteInit {
   const [kind, name, first, second] = word.split(/(?<!:):(?!:)/);
   const timeoutMs = second === undefined ? undefined : Number(second);
@@ -81,6 +97,7 @@ export function parseWrite(word: string): StepWriteInit {
     first: { wait: { steps: list(first), signals: list(second) } },
     ask: { wait: { question: first, timeoutMs } },
     call: { call: { job } },
+    later: { call: { job: { queue: first, delayMs: timeoutMs } } },
     detach: { call: { job, detached: true } },
   };
   return { name, ...writes[kind] };

@@ -134,7 +134,11 @@ export class Transcript {
         given(Verb.LEADERSHIP, (w) => encodeLeadershipCommand(w, { pauseMs: Number(args.get("pause")) }));
         return `next timer ${this.timer()}`;
       case "purge":
-        given(Verb.PURGE, (w) => encodePurgeCommand(w, { endedBeforeMs: epochMs + Number(args.get("before")) }));
+        given(Verb.PURGE, (w) =>
+          encodePurgeCommand(w, {
+            [args.has("keep_jobs") ? "forgetBeforeMs" : "endedBeforeMs"]: epochMs + Number(args.get("before")),
+          }),
+        );
         return "done";
       case "show":
         return this.show(words[0]);

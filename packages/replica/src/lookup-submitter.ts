@@ -169,8 +169,7 @@ export class LookupSubmitter {
   }
 
   private valuesFor(command: Command, found: FinishedJob | undefined) {
-    if (command.verb !== Verb.REPLAY) return [];
-    const values = this.engine.reads(command).valuesToReplay(command.body, found);
+    const values = this.engine.valuesToAttach(command, found);
     if (values instanceof ValueUnreadable) throw values;
     return values;
   }

@@ -6,6 +6,7 @@ import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } fr
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
 import type { ArchiveStore } from "@corvo/storage";
 import type { FinishedJobs } from "./archive-lookup.js";
+import { CallContinuer } from "./call-continuer.js";
 import { Capacity, logFullRefusal } from "./capacity.js";
 import { Batch, type Command, loggedFlags, notLeader, overloaded, type Reply, shuttingDown } from "./commands.js";
 import { CronScheduler } from "./cron-scheduler.js";
@@ -53,6 +54,7 @@ export class Replica {
   private readonly clock: LogClock;
   private readonly ticker: Ticker;
   private readonly fair = new FairShare();
+  private readonly calls: CallContinuer;
   private readonly slots: CronScheduler | undefined;
   private gathering: Batch | undefined;
   /** Contains the commands of `gathering`. */
@@ -83,6 +85,7 @@ export class Replica {
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
     const begun = (): void => {
       this.slots?.start();
+      this.calls.propose();
       this.membershipChanged();
     };
     this.level = new Level(engine, options.levels);
@@ -117,6 +120,7 @@ export class Replica {
       () => this.tick(),
       () => engine.leasing || clock.stepMs() !== 0,
     );
+    this.calls = new CallContinuer(engine, clock, () => this.serving, this.submit.bind(this));
     if (options.calendar) {
       this.slots = new CronScheduler(engine, options.calendar, clock, (command, reply) => {
         if (this.serving) add(command, reply);
@@ -234,6 +238,7 @@ export class Replica {
     if (this.engine.appliedTerm === this.raft?.term) this.leadership.propose();
     if (this.leadership.leads) this.ticker.setDeadline(this.engine.nextTimerMs());
     if (this.serving) this.slots?.proposeSlots();
+    this.calls.propose();
     if (this.gathering) this.planFlush();
     else if (this.fair.waiting > 0) this.fair.next(this.clock.monotonicMs(), this.gather.bind(this));
     this.waits.check();

@@ -266,7 +266,7 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     sequence: value.sequence === undefined ? undefined : convert.checkedType("sequence", convert.notEmpty("sequence", value.sequence), "string"),
     limitName: value.limitName === undefined ? undefined : convert.checkedType("limitName", convert.notEmpty("limitName", value.limitName), "string"),
     limitKey: value.limitKey === undefined ? undefined : convert.checkedType("limitKey", value.limitKey, "string"),
-    holdKind: value.holdKind === undefined ? undefined : convert.notEmpty("holdKind", convert.checkedList("holdKind", value.holdKind)).map((item) => convert.checkedWord("holdKind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"])),
+    holdKind: value.holdKind === undefined ? undefined : convert.notEmpty("holdKind", convert.checkedList("holdKind", value.holdKind)).map((item) => convert.checkedWord("holdKind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"])),
     suspended: value.suspended === undefined ? undefined : convert.checkedType("suspended", value.suspended, "boolean"),
   };
 }

@@ -15,7 +15,7 @@ export type JobState = "pending" | "active" | "held" | "completed" | "retrying" 
 export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 
 /** What has put a job on hold. */
-export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "descendant" | "repetition";
+export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition";
 
 /** Whether a key of a limit lets jobs start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";

@@ -33,7 +33,6 @@ const holdKinds = [
   "question",
   "rejected",
   "imported",
-  "descendant",
   "repetition",
 ];
 

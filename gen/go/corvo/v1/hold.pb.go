@@ -57,10 +57,9 @@ const (
 	HoldKind_HOLD_KIND_REJECTED HoldKind = 12
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
-	// The job was retried, and may repeat the work of a child job that was held or rejected.
-	HoldKind_HOLD_KIND_DESCENDANT HoldKind = 14
-	// The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
-	HoldKind_HOLD_KIND_REPETITION HoldKind = 15
+	// The job was retried or revised, and would repeat work under an earlier approval, or replace a child job although one of
+	// its descendants was held, rejected or moved.
+	HoldKind_HOLD_KIND_REPETITION HoldKind = 14
 )
 
 // Enum value maps for HoldKind.
@@ -80,8 +79,7 @@ var (
 		11: "HOLD_KIND_QUESTION",
 		12: "HOLD_KIND_REJECTED",
 		13: "HOLD_KIND_IMPORTED",
-		14: "HOLD_KIND_DESCENDANT",
-		15: "HOLD_KIND_REPETITION",
+		14: "HOLD_KIND_REPETITION",
 	}
 	HoldKind_value = map[string]int32{
 		"HOLD_KIND_UNSPECIFIED":     0,
@@ -98,8 +96,7 @@ var (
 		"HOLD_KIND_QUESTION":        11,
 		"HOLD_KIND_REJECTED":        12,
 		"HOLD_KIND_IMPORTED":        13,
-		"HOLD_KIND_DESCENDANT":      14,
-		"HOLD_KIND_REPETITION":      15,
+		"HOLD_KIND_REPETITION":      14,
 	}
 )
 
@@ -245,7 +242,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\n" +
 	"amount_usd\x18\x06 \x01(\x01R\tamountUsd\x129\n" +
 	"\n" +
-	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\xa3\x03\n" +
+	"created_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt*\x89\x03\n" +
 	"\bHoldKind\x12\x19\n" +
 	"\x15HOLD_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12HOLD_KIND_OPERATOR\x10\x01\x12\x15\n" +
@@ -262,8 +259,7 @@ const file_corvo_v1_hold_proto_rawDesc = "" +
 	"\x12HOLD_KIND_QUESTION\x10\v\x12\x16\n" +
 	"\x12HOLD_KIND_REJECTED\x10\f\x12\x16\n" +
 	"\x12HOLD_KIND_IMPORTED\x10\r\x12\x18\n" +
-	"\x14HOLD_KIND_DESCENDANT\x10\x0e\x12\x18\n" +
-	"\x14HOLD_KIND_REPETITION\x10\x0fB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x14HOLD_KIND_REPETITION\x10\x0eB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_hold_proto_rawDescOnce sync.Once

@@ -252,7 +252,8 @@ type StepRecord struct {
 	Actor string `protobuf:"bytes,20,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The note that came with the answer.
 	Note string `protobuf:"bytes,21,opt,name=note,proto3" json:"note,omitempty"`
-	// The ID of the child job that the step enqueued.
+	// The ID of the child job that the step enqueued. A retry of the job reopens a failed or cancelled call, which continues
+	// this child with its own steps and holds. Only `from_step` and `from_start` start a new child.
 	ChildJobId string `protobuf:"bytes,22,opt,name=child_job_id,json=childJobId,proto3" json:"child_job_id,omitempty"`
 	// True if the child keeps running when this job finishes.
 	Detached bool `protobuf:"varint,23,opt,name=detached,proto3" json:"detached,omitempty"`

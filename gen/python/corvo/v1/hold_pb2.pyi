@@ -26,7 +26,6 @@ class HoldKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     HOLD_KIND_QUESTION: _ClassVar[HoldKind]
     HOLD_KIND_REJECTED: _ClassVar[HoldKind]
     HOLD_KIND_IMPORTED: _ClassVar[HoldKind]
-    HOLD_KIND_DESCENDANT: _ClassVar[HoldKind]
     HOLD_KIND_REPETITION: _ClassVar[HoldKind]
 HOLD_KIND_UNSPECIFIED: HoldKind
 HOLD_KIND_OPERATOR: HoldKind
@@ -42,7 +41,6 @@ HOLD_KIND_FAILED_SEQUENCE: HoldKind
 HOLD_KIND_QUESTION: HoldKind
 HOLD_KIND_REJECTED: HoldKind
 HOLD_KIND_IMPORTED: HoldKind
-HOLD_KIND_DESCENDANT: HoldKind
 HOLD_KIND_REPETITION: HoldKind
 
 class Hold(_message.Message):

@@ -118,6 +118,7 @@ export enum Verb {
   REVEAL_CALLBACK_SECRET = 116,
   SET_CALLBACK_SECRET = 117,
   ERASE_QUOTES = 118,
+  CONTINUE_CALL = 119,
 }
 
 /** The methods that have the `command` option. */

@@ -287,7 +287,7 @@ export const SearchJobsRequestRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","descendant","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
 }))();
 
 export const CountJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -863,7 +863,7 @@ export const SearchFilterRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
   jobIdPrefix: { ...noRules, names: 1 },
   queuePrefix: { ...noRules, names: 2 },
-  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","descendant","repetition"] } },
+  holdKind: { ...noRules, maxItems: 100, items: { ...noRules, required: true, words: ["operator","handler","policy","max_iterations","max_cost","budget","job_budget","reservation","unknown_limit","failed_sequence","question","rejected","imported","repetition"] } },
 }))();
 
 export const JobOptionsRules = /*@__PURE__*/ (() => ({

@@ -60,6 +60,7 @@ export function factsIn(d: JobDocumentReader) {
     lineage: copy(d.lineageStart, d.lineageEnd),
     exceededLimits: copy(d.exceededLimitsStart, d.exceededLimitsEnd),
     parentStep: copy(d.parentStepStart, d.parentStepEnd),
+    detached: d.detached,
   };
 }
 

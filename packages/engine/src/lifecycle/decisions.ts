@@ -22,12 +22,7 @@ import { explainEvent, findTargetJob, jobNotFound, type TargetJob } from "./job-
 import { revokeLease } from "./leases.js";
 
 /** The kinds of hold that belong to no feature. */
-export const lifecycleHolds: HoldRules[] = [
-  HoldKind.OPERATOR,
-  HoldKind.REJECTED,
-  HoldKind.IMPORTED,
-  HoldKind.DESCENDANT,
-].map((kind) => ({
+export const lifecycleHolds: HoldRules[] = [HoldKind.OPERATOR, HoldKind.REJECTED, HoldKind.IMPORTED].map((kind) => ({
   kind,
   needsDecision: true,
 }));

@@ -142,7 +142,7 @@ function add(
   const known = findQueue(s, buf, r.queueStart, r.queueEnd);
   const refusal = known === undefined ? jobRefusal(s, r) : requestIdRefusal(r);
   if (refusal !== undefined) return refusal;
-  const dueMs = dueOf(s, r);
+  const dueMs = dueOf(r, s.logTimeMs);
   const options = s.registry.optionsIn(r);
   if (options !== 0) {
     const original = hooks.findOriginal.first(options, s, r);
@@ -231,9 +231,9 @@ export function priorityOf(buf: Uint8Array, start: number, end: number): number 
 }
 
 /** Returns when a new job becomes due, or 0 if it can run immediately. */
-function dueOf(s: State, r: EnqueueRequestReader): number {
+export function dueOf(r: EnqueueRequestReader, createdMs: number): number {
   if (r.hasScheduledAt) return timeOf(r.buf, r.scheduledAtStart, r.scheduledAtEnd);
-  return r.delayMs > 0 ? s.logTimeMs + Math.min(r.delayMs, limits.delayMsMax) : 0;
+  return r.delayMs > 0 ? createdMs + Math.min(r.delayMs, limits.delayMsMax) : 0;
 }
 
 /** Converts a `Timestamp` to milliseconds, rounding up so that no timer fires early. */

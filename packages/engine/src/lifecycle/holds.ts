@@ -5,7 +5,6 @@
 // decision about the earlier ones is out of date.
 
 import { create } from "@bufbuild/protobuf";
-import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { HoldListSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { type Hold, HoldKind, HoldSchema } from "@corvo/gen/corvo/v1/hold_pb.js";
@@ -21,7 +20,7 @@ import { decode, encode, encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
-import { ancestorsOf, countDescendants, descendantsOf, saveDescendants } from "./inheritance.js";
+import { noteIntervention } from "./ancestors.js";
 import { suspendedFlag } from "./suspension.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
@@ -99,30 +98,9 @@ export function addHold(s: State, row: number, content: NewHold): Hold {
     assign(s, row, 0);
     enter(s, row, queue, JobState.held);
   }
-  countForAncestors(s, row, hold, 1);
+  if (rulesOf(s, hold).needsDecision) noteIntervention(s, row);
   rulesOf(s, hold).added?.(s, row, hold);
   return hold;
-}
-
-export function isRejected(s: State, row: number): boolean {
-  return holdsOf(s, row).some(({ kind }) => kind === HoldKind.REJECTED);
-}
-
-/** Passes a rejection on to a child, so that a retry holds the child too. The caller must finish the child at once. */
-export function inheritRejection(s: State, row: number): void {
-  if (isRejected(s, row)) return;
-  const { id, holdsTotal } = nextHoldId(s, row);
-  const reason = "a reviewer has rejected or revised the job's parent";
-  const hold = create(HoldSchema, { id, kind: HoldKind.REJECTED, reason, createdAt: timestamp(s.logTimeMs) });
-  saveHolds(s, row, [hold, ...holdsOf(s, row)], holdsTotal);
-}
-
-function countForAncestors(s: State, row: number, hold: Hold, added: 1 | -1): void {
-  if (!rulesOf(s, hold).needsDecision) return;
-  // A hold from before an ancestor's retry may not be in its count, so it must not cancel out another one.
-  for (const ancestor of ancestorsOf(s, row))
-    if (added === 1 || timestampMs(hold.createdAt!) >= descendantsOf(s, ancestor).countedSinceMs)
-      countDescendants(s, ancestor, "undecidedHolds", added);
 }
 
 /** Emits the event `held`. Events outlive their job, so it names the step of a question instead of quoting it. */
@@ -140,7 +118,6 @@ export function eventDataOf({ id, kind, step }: Hold): { hold_id: string; kind: 
 export function removeHold(s: State, row: number, hold: Hold, decision?: Decision): void {
   const others = holdsOf(s, row).filter(({ id }) => id !== hold.id);
   saveHolds(s, row, others);
-  countForAncestors(s, row, hold, -1);
   rulesOf(s, hold).ended?.(s, row, hold, decision);
 }
 
@@ -166,20 +143,6 @@ export function restoreHolds(s: State, row: number, earlier: Hold[]): void {
     const { needsDecision, stillApplies } = rulesOf(s, hold);
     if (needsDecision || stillApplies?.(s, row, hold)) holdJob(s, row, { ...hold, id: "" });
   }
-  const hold = descendantHold(s, row);
-  if (hold !== undefined) holdJob(s, row, hold);
-  const totals = descendantsOf(s, row);
-  if (totals.undecidedHolds > 0) saveDescendants(s, row, { ...totals, countedSinceMs: s.logTimeMs + 1 });
-}
-
-/**
- * Returns the hold that a job needs each time before it calls its children again, because a new child would do the work of
- * a held or rejected one without its hold.
- */
-export function descendantHold(s: State, row: number): NewHold | undefined {
-  if (descendantsOf(s, row).undecidedHolds === 0) return undefined;
-  if (holdsOf(s, row).some(({ kind }) => kind === HoldKind.DESCENDANT)) return undefined;
-  return { kind: HoldKind.DESCENDANT, reason: "the job may repeat a child job that was held or rejected" };
 }
 
 export function explainHolds(subject: ExplainSubject, found: Reason[]): void {

@@ -14,7 +14,6 @@ import { fetch, fetchBatch } from "./fetch.js";
 import { runFrame } from "./frame.js";
 import { heartbeat } from "./heartbeat.js";
 import { checkHolds } from "./holds.js";
-import { descendantsTable } from "./inheritance.js";
 import { jobCommands } from "./job-commands.js";
 import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
@@ -24,7 +23,7 @@ import { step } from "./step.js";
 import { suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
-  tables: [namespaceNumbers, descendantsTable],
+  tables: [namespaceNumbers],
   jobFlags: [hasRecordsFlag, suspendedFlag, inStartedWorkflow],
   holds: lifecycleHolds,
   hooks: { check: checkHolds, restored: restoreMarkedRows },

@@ -5,7 +5,6 @@
 
 import { create } from "@bufbuild/protobuf";
 import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { DescendantsReader, encodeDescendants } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
   type ExportedLineage,
   ExportedLineageSchema,
@@ -14,7 +13,6 @@ import {
 } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { FlowReader, FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
 import {
-  AgentConfigReader,
   ChainReader,
   ChainStepReader,
   ChainStepTag,
@@ -23,17 +21,14 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
-import { readDocument, updateFacts } from "../core/document.js";
-import { perCommand } from "../core/feature.js";
 import { tagWorkOfStep } from "../core/limits.js";
 import { nanosOf, usdOf } from "../core/money.js";
-import { addOwnedRecord, oldestOwnedRecord } from "../core/owned-records.js";
-import { canAccess, findJob, fullQueueName, isVisible, liveJobRow } from "../core/resolve.js";
+import { canAccess, findJob, fullQueueName, liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { defineTable } from "../core/table.js";
 import { decode, encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
 import { type TagField, tagFields } from "../core/tags.js";
 import { ownNameFor, queuesOf, type Tenant, tenantName } from "../core/tenant.js";
+import { lineageOf, maxCostOf, setLineage } from "./ancestors.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
 const keptAtEachEnd = 16;
@@ -45,23 +40,8 @@ const normalPriority = 2;
 
 const request = new EnqueueRequestReader();
 const flow = new FlowReader();
-const agent = new AgentConfigReader();
 const chain = new ChainReader();
 const chainStep = new ChainStepReader();
-const noLineage = create(LineageSchema);
-
-/** A lineage never changes, so it is decoded only once for all the steps of a command. */
-const lineages = perCommand(() => new Map<number, Lineage>());
-
-export function lineageOf(s: State, row: number): Lineage {
-  let lineage = lineages(s).get(s.jobs.seq(row));
-  if (lineage !== undefined) return lineage;
-  const { buf, lineageStart, lineageEnd } = readDocument(s, row);
-  if (lineageEnd === lineageStart) return noLineage;
-  lineage = decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
-  lineages(s).set(s.jobs.seq(row), lineage);
-  return lineage;
-}
 
 /**
  * Gives a new job the encoded lineage of the job that it continues or repeats. `add` adds the job, or may merge it into
@@ -71,7 +51,7 @@ export function addWithLineage<T>(s: State, lineage: Uint8Array, add: () => T): 
   const seq = s.lastSeq + s.idStep;
   const result = add();
   const row = lineage.length === 0 ? -1 : liveJobRow(s, seq);
-  if (row !== -1) updateFacts(s, row, { lineage });
+  if (row !== -1) setLineage(s, row, lineage);
   return result;
 }
 
@@ -109,56 +89,7 @@ export function importLineage(s: State, row: number, encoded: Uint8Array): void 
     tags: bounded(given.tags),
     maxCostNanos: nanosOf(given.maxCostUsd),
   });
-  updateFacts(s, row, { lineage });
-}
-
-/** An ancestor's `Descendants`. They are a record of their own, so that a change does not rewrite its document. */
-export const descendantsTable = defineTable({ kind: 55, owner: "job" });
-const descendants = new DescendantsReader();
-const encodedDescendants = new Writer(32);
-
-type Total = "costNanos" | "undecidedHolds" | "approvals";
-
-export function descendantsOf(s: State, row: number): Record<Total | "countedSinceMs", number> {
-  const record = oldestOwnedRecord(s, descendantsTable, row)?.read(descendants);
-  const { costNanos = 0, undecidedHolds = 0, countedSinceMs = 0, approvals = 0 } = record ?? {};
-  return { costNanos, undecidedHolds, countedSinceMs, approvals };
-}
-
-/** Adds to one of the totals that a job keeps of its descendants. */
-export function countDescendants(s: State, row: number, total: Total, added: number): void {
-  const totals = descendantsOf(s, row);
-  if (total === "undecidedHolds" && totals[total] === 0) totals.countedSinceMs = s.logTimeMs;
-  totals[total] = Math.max(0, totals[total] + added);
-  saveDescendants(s, row, totals);
-}
-
-export function saveDescendants(s: State, row: number, totals: ReturnType<typeof descendantsOf>): void {
-  encodeDescendants(encodedDescendants.reset(), totals);
-  const record = oldestOwnedRecord(s, descendantsTable, row);
-  if (record === undefined) addOwnedRecord(s, descendantsTable, row, encodedDescendants.view());
-  else record.bytes = encodedDescendants.view();
-}
-
-/** Returns the cost that counts towards a job's `max_cost_usd`, in billionths of a dollar. */
-export function agentCostOf(s: State, row: number): number {
-  return readDocument(s, row).agentCostNanos + descendantsOf(s, row).costNanos;
-}
-
-/** Returns the rows of a job's unfinished ancestors, outermost first. */
-export function ancestorsOf(s: State, row: number): number[] {
-  const { namespace } = s.queueOfJob(row);
-  return lineageOf(s, row)
-    .ancestors.map((seq) => liveJobRow(s, seq))
-    .filter((one) => one !== -1 && isVisible(s, one) && s.queueOfJob(one).namespace === namespace);
-}
-
-/** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */
-export function maxCostOf(s: State, row: number): number {
-  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
-  const own = nanosOf(agent.read(buf, agentStart, agentEnd).maxCostUsd);
-  const inherited = lineageOf(s, row).maxCostNanos;
-  return Math.min(own, inherited) || own || inherited;
+  setLineage(s, row, lineage);
 }
 
 /** What one job passes on to the children that it adds in one request. */
@@ -187,10 +118,10 @@ export class Inheritance {
     this.tagsJson = r.buf.slice(r.tagsJsonStart, r.tagsJsonEnd);
     this.tags = tagFields(s, this.tagsJson) ?? new Map();
     const { name, namespace } = s.queueOfJob(row);
-    const { queues, tags } = lineageOf(s, row);
+    const { ancestors, queues, tags } = lineageOf(s, row);
     this.namespace = namespace;
     this.lineage = create(LineageSchema, {
-      ancestors: bounded([...ancestorsOf(s, row), row].map((one) => s.jobs.seq(one))),
+      ancestors: bounded([...ancestors, s.jobs.seq(row)]),
       queues: bounded([...queues, name]),
       tags,
       maxCostNanos: maxCostOf(s, row),
@@ -277,9 +208,7 @@ export class Inheritance {
     ];
     const replaced = jobs.flatMap((job) => this.replacedTags(job));
     const tags = bounded([...lineage.tags, ...replaced]);
-    updateFacts(s, child, {
-      lineage: replaced.length === 0 ? this.encodedLineage : encode(LineageSchema, { ...lineage, tags }),
-    });
+    setLineage(s, child, replaced.length === 0 ? this.encodedLineage : encode(LineageSchema, { ...lineage, tags }));
   }
 
   /** Returns the parent's tags for which a child has another value, in both forms that a budget's target can have. */

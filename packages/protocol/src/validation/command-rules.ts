@@ -48,7 +48,7 @@ export function commandRule(verb: ClientVerb): CommandRule {
 
 /** Reports whether a command may need its job's record from the archive. The verb can be any number. */
 export function mayNeedArchive(verb: number): boolean {
-  return rules[verb]?.mayNeedArchive === true;
+  return rules[verb]?.mayNeedArchive ?? verb === Verb.CONTINUE_CALL;
 }
 
 /** `EnqueueWebhook` has a request of its own, which is logged as an ordinary enqueue. */

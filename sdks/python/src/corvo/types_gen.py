@@ -125,7 +125,7 @@ SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
 with the same mode. Otherwise the new job is appended.
 """
-HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"]
+HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a key of a limit lets jobs start."""
@@ -915,7 +915,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         sequence=None if value.sequence is None else convert.not_empty("sequence", value.sequence),
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
-        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "descendant", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
+        hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
         suspended=value.suspended,
     )
 

@@ -68,6 +68,8 @@ type JobDocument struct {
 	ReleaseReason []byte `protobuf:"bytes,33,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
 	// The name of the parent's step that enqueued this job.
 	ParentStep []byte `protobuf:"bytes,38,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
+	// 1: that step has detached the job.
+	Detached uint32 `protobuf:"varint,39,opt,name=detached,proto3" json:"detached,omitempty"`
 	// The job's holds, as a `HoldList`. A finished job keeps those that it had when it finished.
 	Holds []byte `protobuf:"bytes,50,opt,name=holds,proto3" json:"holds,omitempty"`
 	// How many hold IDs the job has used.
@@ -258,6 +260,13 @@ func (x *JobDocument) GetParentStep() []byte {
 	return nil
 }
 
+func (x *JobDocument) GetDetached() uint32 {
+	if x != nil {
+		return x.Detached
+	}
+	return 0
+}
+
 func (x *JobDocument) GetHolds() []byte {
 	if x != nil {
 		return x.Holds
@@ -314,35 +323,29 @@ func (x *JobDocument) GetApprovals() uint32 {
 	return 0
 }
 
-// What has happened to the descendants of a job while it was unfinished.
-type Descendants struct {
+// The budgets with a per-job limit that covered an ancestor when it finished.
+type CoveringBudgets struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Their cost in billionths of a dollar.
-	CostNanos float64 `protobuf:"fixed64,1,opt,name=cost_nanos,json=costNanos,proto3" json:"cost_nanos,omitempty"`
-	// How many of their holds needed a decision, and were not approved.
-	UndecidedHolds uint32 `protobuf:"varint,2,opt,name=undecided_holds,json=undecidedHolds,proto3" json:"undecided_holds,omitempty"`
-	// The log time at which `undecided_holds` last rose from 0, or the job was retried. Older holds cannot lower it.
-	CountedSinceMs float64 `protobuf:"fixed64,3,opt,name=counted_since_ms,json=countedSinceMs,proto3" json:"counted_since_ms,omitempty"`
-	// How many of their questions were approved.
-	Approvals     uint32 `protobuf:"varint,4,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	// The keys of their rows.
+	Keys          []string `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Descendants) Reset() {
-	*x = Descendants{}
+func (x *CoveringBudgets) Reset() {
+	*x = CoveringBudgets{}
 	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Descendants) String() string {
+func (x *CoveringBudgets) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Descendants) ProtoMessage() {}
+func (*CoveringBudgets) ProtoMessage() {}
 
-func (x *Descendants) ProtoReflect() protoreflect.Message {
+func (x *CoveringBudgets) ProtoReflect() protoreflect.Message {
 	mi := &file_corvo_internal_v1_job_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -354,37 +357,16 @@ func (x *Descendants) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Descendants.ProtoReflect.Descriptor instead.
-func (*Descendants) Descriptor() ([]byte, []int) {
+// Deprecated: Use CoveringBudgets.ProtoReflect.Descriptor instead.
+func (*CoveringBudgets) Descriptor() ([]byte, []int) {
 	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{1}
 }
 
-func (x *Descendants) GetCostNanos() float64 {
+func (x *CoveringBudgets) GetKeys() []string {
 	if x != nil {
-		return x.CostNanos
+		return x.Keys
 	}
-	return 0
-}
-
-func (x *Descendants) GetUndecidedHolds() uint32 {
-	if x != nil {
-		return x.UndecidedHolds
-	}
-	return 0
-}
-
-func (x *Descendants) GetCountedSinceMs() float64 {
-	if x != nil {
-		return x.CountedSinceMs
-	}
-	return 0
-}
-
-func (x *Descendants) GetApprovals() uint32 {
-	if x != nil {
-		return x.Approvals
-	}
-	return 0
+	return nil
 }
 
 // The holds of a job.
@@ -436,7 +418,7 @@ func (x *HoldList) GetHolds() []*v1.Hold {
 // What the cost of a child job counts against, apart from its own limits. It never changes.
 type Lineage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The sequence numbers of the ancestors that were unfinished when the job was added, outermost first.
+	// The sequence numbers of the ancestors, outermost first.
 	Ancestors []float64 `protobuf:"fixed64,1,rep,packed,name=ancestors,proto3" json:"ancestors,omitempty"`
 	// The full names of the ancestors' queues.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -1046,7 +1028,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x96\b\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xb2\b\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1071,7 +1053,8 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\breleases\x18  \x01(\rR\breleases\x12%\n" +
 	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12\x1f\n" +
 	"\vparent_step\x18& \x01(\fR\n" +
-	"parentStep\x12\x14\n" +
+	"parentStep\x12\x1a\n" +
+	"\bdetached\x18' \x01(\rR\bdetached\x12\x14\n" +
 	"\x05holds\x182 \x01(\fR\x05holds\x12\x1f\n" +
 	"\vholds_total\x183 \x01(\rR\n" +
 	"holdsTotal\x12\x1f\n" +
@@ -1081,13 +1064,9 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0eapproved_nanos\x186 \x01(\x04R\rapprovedNanos\x12\x18\n" +
 	"\alineage\x187 \x01(\fR\alineage\x12'\n" +
 	"\x0fexceeded_limits\x188 \x01(\fR\x0eexceededLimits\x12\x1c\n" +
-	"\tapprovals\x189 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x01\n" +
-	"\vDescendants\x12\x1d\n" +
-	"\n" +
-	"cost_nanos\x18\x01 \x01(\x01R\tcostNanos\x12'\n" +
-	"\x0fundecided_holds\x18\x02 \x01(\rR\x0eundecidedHolds\x12(\n" +
-	"\x10counted_since_ms\x18\x03 \x01(\x01R\x0ecountedSinceMs\x12\x1c\n" +
-	"\tapprovals\x18\x04 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"0\n" +
+	"\tapprovals\x189 \x01(\rR\tapprovals:\x06\x9a\xb5\x18\x02\b\x01\"%\n" +
+	"\x0fCoveringBudgets\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"0\n" +
 	"\bHoldList\x12$\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\"y\n" +
 	"\aLineage\x12\x1c\n" +
@@ -1163,7 +1142,7 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
-	(*Descendants)(nil),     // 1: corvo.internal.v1.Descendants
+	(*CoveringBudgets)(nil), // 1: corvo.internal.v1.CoveringBudgets
 	(*HoldList)(nil),        // 2: corvo.internal.v1.HoldList
 	(*Lineage)(nil),         // 3: corvo.internal.v1.Lineage
 	(*ExportedLineage)(nil), // 4: corvo.internal.v1.ExportedLineage

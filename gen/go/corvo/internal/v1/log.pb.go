@@ -70,6 +70,8 @@ const (
 	InternalVerb_INTERNAL_VERB_PUT_DOCUMENT InternalVerb = 90
 	// The body is an EraseQuotesCommand.
 	InternalVerb_INTERNAL_VERB_ERASE_QUOTES InternalVerb = 118
+	// The body is a ContinueCallCommand.
+	InternalVerb_INTERNAL_VERB_CONTINUE_CALL InternalVerb = 119
 )
 
 // Enum value maps for InternalVerb.
@@ -95,6 +97,7 @@ var (
 		89:  "INTERNAL_VERB_SERVER_SETTINGS",
 		90:  "INTERNAL_VERB_PUT_DOCUMENT",
 		118: "INTERNAL_VERB_ERASE_QUOTES",
+		119: "INTERNAL_VERB_CONTINUE_CALL",
 	}
 	InternalVerb_value = map[string]int32{
 		"INTERNAL_VERB_UNSPECIFIED":       0,
@@ -117,6 +120,7 @@ var (
 		"INTERNAL_VERB_SERVER_SETTINGS":   89,
 		"INTERNAL_VERB_PUT_DOCUMENT":      90,
 		"INTERNAL_VERB_ERASE_QUOTES":      118,
+		"INTERNAL_VERB_CONTINUE_CALL":     119,
 	}
 )
 
@@ -537,6 +541,70 @@ func (x *LeadershipCommand) GetPauseMs() uint64 {
 	return 0
 }
 
+// Continues a call whose parent was retried after the child had finished. The leader attaches the child's record.
+type ContinueCallCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The child's ID.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The parent's ID.
+	ParentId string `protobuf:"bytes,2,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
+	// The name of the parent's step.
+	Step          string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ContinueCallCommand) Reset() {
+	*x = ContinueCallCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ContinueCallCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ContinueCallCommand) ProtoMessage() {}
+
+func (x *ContinueCallCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ContinueCallCommand.ProtoReflect.Descriptor instead.
+func (*ContinueCallCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ContinueCallCommand) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *ContinueCallCommand) GetParentId() string {
+	if x != nil {
+		return x.ParentId
+	}
+	return ""
+}
+
+func (x *ContinueCallCommand) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
 // State hash of the leader. A replica with another hash stops.
 type StateHashCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -552,7 +620,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +632,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +645,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -621,7 +689,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -633,7 +701,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -646,7 +714,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -699,7 +767,7 @@ type EraseQuotesCommand struct {
 
 func (x *EraseQuotesCommand) Reset() {
 	*x = EraseQuotesCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -711,7 +779,7 @@ func (x *EraseQuotesCommand) String() string {
 func (*EraseQuotesCommand) ProtoMessage() {}
 
 func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -724,7 +792,7 @@ func (x *EraseQuotesCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseQuotesCommand.ProtoReflect.Descriptor instead.
 func (*EraseQuotesCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EraseQuotesCommand) GetJobSeqs() []uint64 {
@@ -767,7 +835,7 @@ type ServerRetention struct {
 
 func (x *ServerRetention) Reset() {
 	*x = ServerRetention{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -779,7 +847,7 @@ func (x *ServerRetention) String() string {
 func (*ServerRetention) ProtoMessage() {}
 
 func (x *ServerRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -792,7 +860,7 @@ func (x *ServerRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRetention.ProtoReflect.Descriptor instead.
 func (*ServerRetention) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ServerRetention) GetCompletedMs() uint64 {
@@ -845,7 +913,7 @@ type PurgeResult struct {
 
 func (x *PurgeResult) Reset() {
 	*x = PurgeResult{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +925,7 @@ func (x *PurgeResult) String() string {
 func (*PurgeResult) ProtoMessage() {}
 
 func (x *PurgeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +938,7 @@ func (x *PurgeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResult.ProtoReflect.Descriptor instead.
 func (*PurgeResult) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PurgeResult) GetCompleted() uint64 {
@@ -905,7 +973,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -917,7 +985,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -930,7 +998,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -951,7 +1019,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1031,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1044,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1009,7 +1077,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +1089,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +1102,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1100,7 +1168,8 @@ type FinishedJobCommand struct {
 	Offset uint32 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
 	// Finished jobs on which other jobs of the request depend.
 	Others []*FinishedJobFact `protobuf:"bytes,5,rep,name=others,proto3" json:"others,omitempty"`
-	// The values that the request copies from its job, which need not have finished. Only ReplayJob has them.
+	// The values that the request copies from its job, which need not have finished. Only ReplayJob and
+	// ContinueCallCommand have them.
 	Values        []*AttachedValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1108,7 +1177,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1120,7 +1189,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1133,7 +1202,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1191,7 +1260,7 @@ type AttachedValue struct {
 
 func (x *AttachedValue) Reset() {
 	*x = AttachedValue{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1203,7 +1272,7 @@ func (x *AttachedValue) String() string {
 func (*AttachedValue) ProtoMessage() {}
 
 func (x *AttachedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1216,7 +1285,7 @@ func (x *AttachedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedValue.ProtoReflect.Descriptor instead.
 func (*AttachedValue) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AttachedValue) GetReference() []byte {
@@ -1254,7 +1323,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1335,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1348,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1358,7 +1427,11 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
-	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"h\n" +
+	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"e\n" +
+	"\x13ContinueCallCommand\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1b\n" +
+	"\tparent_id\x18\x02 \x01(\tR\bparentId\x12\x12\n" +
+	"\x04step\x18\x03 \x01(\tR\x04step:\x06\x9a\xb5\x18\x02\b\x01\"h\n" +
 	"\x10StateHashCommand\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
 	"\bhash_low\x18\x02 \x01(\rR\ahashLow\x12\x1b\n" +
@@ -1414,7 +1487,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xf5\x04\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\x96\x05\n" +
 	"\fInternalVerb\x12\x1d\n" +
 	"\x19INTERNAL_VERB_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18INTERNAL_VERB_BULK_START\x10*\x12\x1d\n" +
@@ -1435,7 +1508,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x1dINTERNAL_VERB_PLACE_NAMESPACE\x10V\x12!\n" +
 	"\x1dINTERNAL_VERB_SERVER_SETTINGS\x10Y\x12\x1e\n" +
 	"\x1aINTERNAL_VERB_PUT_DOCUMENT\x10Z\x12\x1e\n" +
-	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10vB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1aINTERNAL_VERB_ERASE_QUOTES\x10v\x12\x1f\n" +
+	"\x1bINTERNAL_VERB_CONTINUE_CALL\x10wB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -1450,7 +1524,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(InternalVerb)(0),             // 0: corvo.internal.v1.InternalVerb
 	(*LogEntry)(nil),              // 1: corvo.internal.v1.LogEntry
@@ -1458,26 +1532,27 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*ServerSettingsCommand)(nil), // 3: corvo.internal.v1.ServerSettingsCommand
 	(*ServerSetting)(nil),         // 4: corvo.internal.v1.ServerSetting
 	(*LeadershipCommand)(nil),     // 5: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),      // 6: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 7: corvo.internal.v1.PurgeCommand
-	(*EraseQuotesCommand)(nil),    // 8: corvo.internal.v1.EraseQuotesCommand
-	(*ServerRetention)(nil),       // 9: corvo.internal.v1.ServerRetention
-	(*PurgeResult)(nil),           // 10: corvo.internal.v1.PurgeResult
-	(*ScheduleSlotsCommand)(nil),  // 11: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 12: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 13: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 14: corvo.internal.v1.FinishedJobCommand
-	(*AttachedValue)(nil),         // 15: corvo.internal.v1.AttachedValue
-	(*FinishedJobFact)(nil),       // 16: corvo.internal.v1.FinishedJobFact
+	(*ContinueCallCommand)(nil),   // 6: corvo.internal.v1.ContinueCallCommand
+	(*StateHashCommand)(nil),      // 7: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 8: corvo.internal.v1.PurgeCommand
+	(*EraseQuotesCommand)(nil),    // 9: corvo.internal.v1.EraseQuotesCommand
+	(*ServerRetention)(nil),       // 10: corvo.internal.v1.ServerRetention
+	(*PurgeResult)(nil),           // 11: corvo.internal.v1.PurgeResult
+	(*ScheduleSlotsCommand)(nil),  // 12: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 13: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 14: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 15: corvo.internal.v1.FinishedJobCommand
+	(*AttachedValue)(nil),         // 16: corvo.internal.v1.AttachedValue
+	(*FinishedJobFact)(nil),       // 17: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	4,  // 1: corvo.internal.v1.ServerSettingsCommand.settings:type_name -> corvo.internal.v1.ServerSetting
-	9,  // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
-	13, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	12, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	16, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	15, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
+	10, // 2: corvo.internal.v1.PurgeCommand.retention:type_name -> corvo.internal.v1.ServerRetention
+	14, // 3: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	13, // 4: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	17, // 5: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	16, // 6: corvo.internal.v1.FinishedJobCommand.values:type_name -> corvo.internal.v1.AttachedValue
 	7,  // [7:7] is the sub-list for method output_type
 	7,  // [7:7] is the sub-list for method input_type
 	7,  // [7:7] is the sub-list for extension type_name
@@ -1491,14 +1566,14 @@ func file_corvo_internal_v1_log_proto_init() {
 		return
 	}
 	file_corvo_internal_v1_log_proto_msgTypes[0].OneofWrappers = []any{}
-	file_corvo_internal_v1_log_proto_msgTypes[6].OneofWrappers = []any{}
+	file_corvo_internal_v1_log_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -30,6 +30,7 @@ class JobDocument(_message.Message):
     RELEASES_FIELD_NUMBER: _ClassVar[int]
     RELEASE_REASON_FIELD_NUMBER: _ClassVar[int]
     PARENT_STEP_FIELD_NUMBER: _ClassVar[int]
+    DETACHED_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
     HOLDS_TOTAL_FIELD_NUMBER: _ClassVar[int]
     HOLDS_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -58,6 +59,7 @@ class JobDocument(_message.Message):
     releases: int
     release_reason: bytes
     parent_step: bytes
+    detached: int
     holds: bytes
     holds_total: int
     holds_index: int
@@ -66,19 +68,13 @@ class JobDocument(_message.Message):
     lineage: bytes
     exceeded_limits: bytes
     approvals: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ...) -> None: ...
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ...) -> None: ...
 
-class Descendants(_message.Message):
+class CoveringBudgets(_message.Message):
     __slots__ = ()
-    COST_NANOS_FIELD_NUMBER: _ClassVar[int]
-    UNDECIDED_HOLDS_FIELD_NUMBER: _ClassVar[int]
-    COUNTED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
-    APPROVALS_FIELD_NUMBER: _ClassVar[int]
-    cost_nanos: float
-    undecided_holds: int
-    counted_since_ms: float
-    approvals: int
-    def __init__(self, cost_nanos: _Optional[float] = ..., undecided_holds: _Optional[int] = ..., counted_since_ms: _Optional[float] = ..., approvals: _Optional[int] = ...) -> None: ...
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    keys: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, keys: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class HoldList(_message.Message):
     __slots__ = ()

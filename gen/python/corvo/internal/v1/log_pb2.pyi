@@ -30,6 +30,7 @@ class InternalVerb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     INTERNAL_VERB_SERVER_SETTINGS: _ClassVar[InternalVerb]
     INTERNAL_VERB_PUT_DOCUMENT: _ClassVar[InternalVerb]
     INTERNAL_VERB_ERASE_QUOTES: _ClassVar[InternalVerb]
+    INTERNAL_VERB_CONTINUE_CALL: _ClassVar[InternalVerb]
 INTERNAL_VERB_UNSPECIFIED: InternalVerb
 INTERNAL_VERB_BULK_START: InternalVerb
 INTERNAL_VERB_SET_API_KEY: InternalVerb
@@ -50,6 +51,7 @@ INTERNAL_VERB_PLACE_NAMESPACE: InternalVerb
 INTERNAL_VERB_SERVER_SETTINGS: InternalVerb
 INTERNAL_VERB_PUT_DOCUMENT: InternalVerb
 INTERNAL_VERB_ERASE_QUOTES: InternalVerb
+INTERNAL_VERB_CONTINUE_CALL: InternalVerb
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -114,6 +116,16 @@ class LeadershipCommand(_message.Message):
     PAUSE_MS_FIELD_NUMBER: _ClassVar[int]
     pause_ms: int
     def __init__(self, pause_ms: _Optional[int] = ...) -> None: ...
+
+class ContinueCallCommand(_message.Message):
+    __slots__ = ()
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    PARENT_ID_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    parent_id: str
+    step: str
+    def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
 
 class StateHashCommand(_message.Message):
     __slots__ = ()

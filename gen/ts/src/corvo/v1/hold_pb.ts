@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/hold.proto.
  */
 export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSK4AQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqowMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9ERVNDRU5EQU5UEA4SGAoUSE9MRF9LSU5EX1JFUEVUSVRJT04QD0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSK4AQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqiQMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9SRVBFVElUSU9OEA5CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
 
 /**
  * One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
@@ -186,18 +186,12 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * The job was retried, and may repeat the work of a child job that was held or rejected.
+   * The job was retried or revised, and would repeat work under an earlier approval, or replace a child job although one of
+   * its descendants was held, rejected or moved.
    *
-   * @generated from enum value: HOLD_KIND_DESCENDANT = 14;
+   * @generated from enum value: HOLD_KIND_REPETITION = 14;
    */
-  DESCENDANT = 14,
-
-  /**
-   * The job was retried, and would repeat work under an earlier approval, or the work of an unfinished child.
-   *
-   * @generated from enum value: HOLD_KIND_REPETITION = 15;
-   */
-  REPETITION = 15,
+  REPETITION = 14,
 }
 
 /**

@@ -178,7 +178,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   note: string;
 
   /**
-   * The ID of the child job that the step enqueued.
+   * The ID of the child job that the step enqueued. A retry of the job reopens a failed or cancelled call, which continues
+   * this child with its own steps and holds. Only `from_step` and `from_start` start a new child.
    *
    * @generated from field: string child_job_id = 22;
    */

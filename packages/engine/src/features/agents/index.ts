@@ -72,10 +72,11 @@ import { isReference, parseReference } from "../../core/tables/value-reference.j
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
 import { AckOutcome, complete } from "../../lifecycle/ack.js";
+import { payersOf, totalsOf } from "../../lifecycle/ancestors.js";
 import { capacityRefusal, insert } from "../../lifecycle/enqueue.js";
 import { archivedJob } from "../../lifecycle/finished-jobs.js";
 import { addHold, announceHold, holdJob, holdsIn, type NewHold } from "../../lifecycle/holds.js";
-import { addWithLineage, agentCostOf, ancestorsOf, descendantsOf, maxCostOf } from "../../lifecycle/inheritance.js";
+import { addWithLineage } from "../../lifecycle/inheritance.js";
 import { findTargetJob, jobNotFound } from "../../lifecycle/job-commands.js";
 import { readOptions, replayedOptions } from "../../lifecycle/job-options.js";
 import { archivedQueue } from "../../lifecycle/read-jobs.js";
@@ -290,15 +291,15 @@ function decideHold(s: State, row: number, ack: Acknowledgement, facts: JobFacts
     policy,
   });
   if (agentStatus(ack) === "hold") return hold(HoldKind.HANDLER, "");
-  const ownCost = facts.agentCostNanos + descendantsOf(s, row).costNanos;
+  const ownCost = facts.agentCostNanos + (totalsOf(s, row)?.descendantNanos ?? 0);
   const policy = matchingPolicy(s, row, facts.iteration, ownCost);
   if (policy !== undefined) return hold(HoldKind.POLICY, `approval policy matched: ${policy}`, policy);
   facts.iteration = Math.min(facts.iteration + 1, iterationMax);
   const { maxIterations } = readConfig(s, row);
   if (maxIterations > 0 && facts.iteration > maxIterations)
     return hold(HoldKind.MAX_ITERATIONS, `max_iterations exceeded (${maxIterations})`);
-  for (const one of [row, ...ancestorsOf(s, row)]) {
-    const [cost, max] = [one === row ? ownCost : agentCostOf(s, one), maxCostOf(s, one)];
+  for (const one of payersOf(s, row)) {
+    const [cost, max] = [one.row === row ? ownCost : one.agentCost, one.maxCost];
     if (max > 0 && cost > max)
       return hold(HoldKind.MAX_COST, `max_cost_usd exceeded (${usdOf(cost).toFixed(4)} > ${usdOf(max).toFixed(4)})`);
   }

@@ -2,7 +2,6 @@
 // a namespace or to the whole server. If both have a budget for the same target, both apply.
 
 import { namespaceIn, type Refusal } from "@corvo/protocol";
-import { readDocument } from "../../core/document.js";
 import { perCommand, perEngine } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
 import { quotaExceeded } from "../../core/quotas.js";
@@ -12,7 +11,7 @@ import { encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
 import { defaultNamespace, isOther } from "../../core/tenant.js";
-import { agentCostOf, ancestorsOf, descendantsOf, lineageOf, maxCostOf } from "../../lifecycle/inheritance.js";
+import { hasAncestors, lineageOf, type Payer, payersOf } from "../../lifecycle/ancestors.js";
 import { averageCost, dayMs } from "./usage.js";
 
 export const budgetScopes = ["queue", "tag", "global"];
@@ -162,15 +161,24 @@ export function jobBudgets(s: State, row: number): BudgetRow[] {
   return [...new Set([...queueBudgets(s, s.queueOfJob(row).name), ...personalBudgets(s, row)])];
 }
 
+/** Returns the budgets whose per-job limits apply to a job or an ancestor. A finished ancestor keeps those that it had. */
+export function budgetsOfPayer(s: State, { row, totals }: Payer): BudgetRow[] {
+  if (row !== -1) return jobBudgets(s, row);
+  if (totals!.byteLength === 0) return [];
+  const { keys } = totals!.load();
+  s.work.tagWork += keys.length * tagWorkOfStep;
+  return keys.flatMap((key) => budgetTable.find(s, noNamespace, key) ?? []);
+}
+
 /**
  * Returns the budgets whose per-job limit a job or one of its ancestors would exceed after `addedNanos` more, each with
  * the highest such cost. A job's cost includes its descendants.
  */
 export function exceededPerJobBudgets(s: State, row: number, addedNanos: number): Map<BudgetRow, number> {
   const exceeded = new Map<BudgetRow, number>();
-  for (const one of budgetTable.count(s) === 0 ? [] : [row, ...ancestorsOf(s, row)]) {
-    const cost = readDocument(s, one).costNanos + descendantsOf(s, one).costNanos + addedNanos;
-    for (const budget of jobBudgets(s, one))
+  for (const one of budgetTable.count(s) === 0 ? [] : payersOf(s, row)) {
+    const cost = one.cost + addedNanos;
+    for (const budget of budgetsOfPayer(s, one))
       if (budget.perJobLimit >= 0 && cost > (exceeded.get(budget) ?? budget.perJobLimit)) exceeded.set(budget, cost);
   }
   return exceeded;
@@ -183,13 +191,12 @@ export function perJobVerdict(s: State, row: number, addedNanos = 0): number {
 
 /** Reports whether a child has not started yet, and one of its ancestors has already cost more than it may. */
 export function isAncestorOverLimit(s: State, row: number): boolean {
-  if (s.jobs.fence(row) !== 0 || s.jobs.document(row) === 0) return false;
+  if (s.jobs.fence(row) !== 0 || !s.jobs.hasFlag(row, hasAncestors)) return false;
   // A job whose children have cost nothing so far can always start another one, for example to clean up.
-  const paying = ancestorsOf(s, row).filter((one) => descendantsOf(s, one).costNanos > 0);
+  const paying = payersOf(s, row).filter(({ totals }) => totals?.descendantNanos);
   if (paying.length === 0) return false;
   return (
-    paying.some((one) => agentCostOf(s, one) > (maxCostOf(s, one) || Infinity)) ||
-    perJobVerdict(s, row) >= OnExceed.hold
+    paying.some(({ agentCost, maxCost }) => agentCost > (maxCost || Infinity)) || perJobVerdict(s, row) >= OnExceed.hold
   );
 }
 

@@ -10,9 +10,9 @@ import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import type { Queue } from "../../core/tables/queues.js";
+import { ancestorsOf, totalsTable } from "../../lifecycle/ancestors.js";
 import { cancelJob } from "../../lifecycle/finish.js";
 import { holdJob, type NewHold } from "../../lifecycle/holds.js";
-import { ancestorsOf, countDescendants, descendantsTable } from "../../lifecycle/inheritance.js";
 import {
   type BudgetKey,
   type BudgetRow,
@@ -64,7 +64,7 @@ function holdAtLease(s: State, row: number, verdict: number, nowMs: number): New
 }
 
 export function budgetLeaseCheck(s: State, queue: Queue): LeaseCheck | undefined {
-  if (budgetTable.count(s) + descendantsTable.count(s) === 0) return undefined;
+  if (budgetTable.count(s) + totalsTable.count(s) === 0) return undefined;
   const verdict = budgetTable.count(s) === 0 ? 0 : queueVerdict(s, queue.name);
   return (row) => {
     const hold = holdAtLease(s, row, verdict, s.logTimeMs);
@@ -198,7 +198,8 @@ export function reserve(s: State, row: number, step: string, nanos: number): Den
   const exceeded = action === "reject" ? [first] : all.filter(isExceeded);
   const names = [...new Set(exceeded.map(describeLimit))];
   if (names.length > namedLimitsMax) names.splice(namedLimitsMax, Infinity, "further limits");
-  const message = `step ${JSON.stringify(step)} needs $${usdOf(nanos)}, which would exceed ${names.join(" and ")}`;
+  const doubt = first.spent === Infinity ? ", because the earlier cost is no longer known" : "";
+  const message = `step ${JSON.stringify(step)} needs $${usdOf(nanos)}, which ${doubt ? "may" : "would"} exceed ${names.join(" and ")}${doubt}`;
   return { action, step, nanos, message, keys: [...new Set(exceeded.map(limitKey))] };
 }
 
@@ -220,7 +221,7 @@ function charge(s: State, row: number, usage: Usage, isAck: boolean, unsavedNano
   if (usage.costNanos === 0) return;
   for (const [budget, cost] of exceededPerJobBudgets(s, row, unsavedNanos + usage.costNanos))
     if (cost - usage.costNanos <= budget.perJobLimit) alert(s, row, budget, "per_job", cost);
-  for (const one of ancestorsOf(s, row)) countDescendants(s, one, "costNanos", usage.costNanos);
+  for (const totals of ancestorsOf(s, row)) totals.descendantNanos += usage.costNanos;
   const today = dayOf(s.logTimeMs);
   for (const budget of jobBudgets(s, row)) {
     budget.spent = spentOnDay(budget, s.logTimeMs) + usage.costNanos;

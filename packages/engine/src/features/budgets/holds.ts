@@ -16,7 +16,6 @@ import { encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { continueAfterHold, holdsOf, removeHold, rulesOf } from "../../lifecycle/holds.js";
-import { ancestorsOf } from "../../lifecycle/inheritance.js";
 import {
   isAncestorOverLimit,
   nextMidnightMs,
@@ -33,8 +32,6 @@ export const heldByBudget = jobFlag(7);
 export const overridesBudget = jobFlag(8);
 /** The job has reported no unreserved cost since its last reservation, so only its next reservation can hold it. */
 export const reservesFirst = jobFlag(18);
-/** A budget has held one of the job's descendants, possibly because of a limit that ends with this job. */
-export const limitsDescendants = jobFlag(19);
 
 /** One row for each job that a budget holds. After a split, the rows of other shards have been removed with their jobs. */
 export const holdTable = defineTable({ kind: 30, owner: "server", numbers: ["seq"], shard: () => undefined });
@@ -56,7 +53,6 @@ const common: Omit<HoldRules, "kind"> = {
   },
   added(s, row, { kind }) {
     s.jobs.setFlag(row, kind === HoldKind.RESERVATION ? heldByBudget | reservesFirst : heldByBudget);
-    if (kind !== HoldKind.BUDGET) for (const one of ancestorsOf(s, row)) s.jobs.setFlag(one, limitsDescendants);
     holdTable.add(s, noNamespace, numericKey(s.jobs.seq(row))).seq = s.jobs.seq(row);
   },
   ended(s, row, { kind, step, amountUsd }, decision) {

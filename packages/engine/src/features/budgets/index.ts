@@ -26,6 +26,14 @@ import {
   type Tenant,
   tenantName,
 } from "../../core/tenant.js";
+import {
+  hasAncestors,
+  hasDescendants,
+  hasUnrecordedChildren,
+  joinFamily,
+  leaveFamily,
+  totalsTable,
+} from "../../lifecycle/ancestors.js";
 import { exportLineage } from "../../lifecycle/inheritance.js";
 import { requireNamespace, SplitImpossible } from "../shards/split.js";
 import {
@@ -60,7 +68,6 @@ import {
   budgetHolds,
   heldByBudget,
   holdTable,
-  limitsDescendants,
   overridesBudget,
   reservesFirst,
   reviewHolds,
@@ -75,13 +82,14 @@ import {
   reservedInQueues,
   reservedTotalTable,
 } from "./reservations.js";
+import { checkTotals, purgeTotals, rejoinFamily, saveLimits } from "./totals.js";
 import { mergeUsage, spentToday, type UsageGrouping, UsageWalk, usageSince, usageTable } from "./usage.js";
 
 export type BudgetRecord = ReturnType<typeof readBudget>;
 
 export const budgets = defineFeature({
-  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, reservedTotalTable],
-  jobFlags: [heldByBudget, overridesBudget, reservesFirst, limitsDescendants],
+  tables: [budgetTable, holdTable, reviewTable, usageTable, reservationTable, reservedTotalTable, totalsTable],
+  jobFlags: [heldByBudget, overridesBudget, reservesFirst, hasDescendants, hasAncestors, hasUnrecordedChildren],
   holds: budgetHolds,
   commands: [
     command(BudgetService.method.setBudget, setBudget),
@@ -170,13 +178,19 @@ export const budgets = defineFeature({
     // Finding the budgets now counts their work before anything has changed.
     admitUsage: (s, row) => (isTagWorkSpent(s) ? tooMuchTagWork("jobs") : void tagBudgets(s, row)),
     recordUsage: chargeRunningJob,
-    jobEnded(s, row) {
-      if (s.jobs.hasFlag(row, limitsDescendants)) scheduleReview(s);
+    jobEnded: (s, row, _state, change) => saveLimits(s, row, change),
+    jobRemoved(s, row) {
+      stopReviewing(s, row);
+      leaveFamily(s, row);
     },
-    jobRemoved: stopReviewing,
+    moving: leaveFamily,
     moved(s, row) {
-      if (s.jobs.hasFlag(row, heldByBudget | limitsDescendants)) scheduleReview(s); // The new queue may have other budgets.
+      joinFamily(s, row);
+      // The new queue may have other budgets.
+      if (s.jobs.hasFlag(row, heldByBudget | hasDescendants) && holdTable.count(s) > 0) scheduleReview(s);
     },
+    revived: (s, row, _request, job) => rejoinFamily(s, row, job),
+    purged: purgeTotals,
     explainQueue: explainBudgets,
     clockStepped(s, ms) {
       if (ms > 0) return; // The timers are then simply reached earlier.
@@ -184,7 +198,10 @@ export const budgets = defineFeature({
       for (const review of reviewTable.rows(s)) if (review.dueMs !== 0) review.dueMs = Math.max(1, review.dueMs + ms);
     },
     restored: indexBudgets,
-    check: checkReservations,
+    check(s) {
+      checkReservations(s);
+      checkTotals(s);
+    },
     beforeSplit(s, split) {
       for (const budget of [...budgetTable.rows(s)])
         if (budgetKey(budget).namespace === "") split.warn(giveToNamespace(s, budget));

@@ -3,7 +3,6 @@
 //
 // Only an active job has a reservation. Whoever reserves must set it back to 0 in the hook `leaseEnded`.
 
-import { readDocument } from "../../core/document.js";
 import { liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
@@ -11,8 +10,17 @@ import { numericKey } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
-import { agentCostOf, ancestorsOf, descendantsOf, lineageOf, maxCostOf } from "../../lifecycle/inheritance.js";
-import { type BudgetRow, budgetKey, budgetTable, describeTarget, jobBudgets, OnExceed, spentOnDay } from "./budgets.js";
+import { lineageOf, payersOf } from "../../lifecycle/ancestors.js";
+import {
+  type BudgetRow,
+  budgetKey,
+  budgetsOfPayer,
+  budgetTable,
+  describeTarget,
+  jobBudgets,
+  OnExceed,
+  spentOnDay,
+} from "./budgets.js";
 
 /** One row for each job that has reserved money, with its total in billionths of a dollar. Each change makes a new row. */
 export const reservationTable = defineTable({
@@ -144,18 +152,25 @@ export function isShared(budget: BudgetRow): boolean {
 /** Returns the limits that can stop a job, starting with those that reject. */
 export function spendingLimits(s: State, row: number): SpendingLimit[] {
   const limits = jobBudgets(s, row).flatMap((budget) => dailyLimits(s, row, budget));
-  for (const one of [row, ...ancestorsOf(s, row)]) {
-    const ofDescendants = reservedTotal(s, numericKey(s.jobs.seq(one)));
+  for (const one of payersOf(s, row)) {
     const limit = {
       kind: "per_job",
-      ancestor: one === row ? undefined : s.jobs.seq(one),
-      reserved: reservedByJob(s, one) + ofDescendants,
+      ancestor: one.row === row ? undefined : one.seq,
+      reserved: (one.row === -1 ? 0 : reservedByJob(s, one.row)) + reservedTotal(s, numericKey(one.seq)),
     } as const;
-    const spent = readDocument(s, one).costNanos + descendantsOf(s, one).costNanos;
-    for (const budget of jobBudgets(s, one))
-      limits.push({ ...limit, budget, max: budget.perJobLimit, spent, onExceed: budget.onExceed });
-    const max = maxCostOf(s, one);
-    if (max > 0) limits.push({ ...limit, max, spent: agentCostOf(s, one), onExceed: OnExceed.hold });
+    // Nothing fits beside an unknown total. The limits of its job may be unknown too, but this job has inherited them.
+    const unknownCost = one.totals?.isUnknown ? Infinity : 0;
+    const isForgotten = unknownCost > 0 && one.row === -1;
+    for (const budget of isForgotten ? jobBudgets(s, row) : budgetsOfPayer(s, one))
+      limits.push({
+        ...limit,
+        budget,
+        max: budget.perJobLimit,
+        spent: one.cost + unknownCost,
+        onExceed: budget.onExceed,
+      });
+    const max = isForgotten ? lineageOf(s, row).maxCostNanos : one.maxCost;
+    if (max > 0) limits.push({ ...limit, max, spent: one.agentCost + unknownCost, onExceed: OnExceed.hold });
   }
   return limits.filter((one) => one.max >= 0 && one.onExceed >= OnExceed.hold).sort((a, b) => b.onExceed - a.onExceed);
 }

@@ -26,7 +26,6 @@ import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
 import { checkJobs } from "../../lifecycle/enqueue-list.js";
 import { textBytes } from "../../lifecycle/fetch.js";
 import { cancelJob } from "../../lifecycle/finish.js";
-import { inheritRejection, isRejected } from "../../lifecycle/holds.js";
 import { Inheritance } from "../../lifecycle/inheritance.js";
 import { joinsSequenceOf } from "../sequences/index.js";
 import { finishStep } from "./finish.js";
@@ -90,7 +89,7 @@ export function startCall(run: Run, name: string, afterVersion: number, call: Ca
   const childRow = liveJobRow(s, child.seq);
   s.jobs.setFlag(childRow, usesSteps);
   markStartedWorkflow(s, childRow);
-  updateFacts(s, childRow, { parentStep: encodeUtf8(name) });
+  updateFacts(s, childRow, { parentStep: encodeUtf8(name), detached: Number(call.detached) });
   inheritance.adopt(childRow);
 }
 
@@ -104,7 +103,7 @@ export function moveRefusal(s: State, row: number, target: Uint8Array): Refusal 
   return refuse("INVALID_VALUE", message, { field: "queue" });
 }
 
-function failed(errorReason: string, error: string | Uint8Array): StepRecordInit {
+export function failed(errorReason: string, error: string | Uint8Array): StepRecordInit {
   return { state: StepState.FAILED, errorReason, error };
 }
 
@@ -115,7 +114,7 @@ function findCall(s: State, child: number): Step | undefined {
   const { buf, parentIdStart, parentIdEnd } = s.readRequest(child, request);
   const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOfJob(s, child));
   const step = parent < 0 ? undefined : findStep(findRun(s, parent), textOf(d.buf, d.parentStepStart, d.parentStepEnd));
-  // After a retry of the parent, a step with the same name can have another child.
+  // After a retry of the parent from a step, a step with the same name can have another child.
   return step?.isOpen && step.childSeq === s.jobs.seq(child) ? step : undefined;
 }
 
@@ -162,7 +161,7 @@ function resultOrError(state: number, change: DocumentEdit): Uint8Array {
   return error.subarray(0, cutText(error, 0, error.length, errorBytesMax));
 }
 
-function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): StepRecordInit {
+export function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): StepRecordInit {
   if (state === 0) return failed("CHILD_DELETED", "The child job was deleted.");
   if (state === JobState.cancelled) return failed("CHILD_CANCELLED", "The child job was cancelled.");
   const fits = hasRoom(run, countedSize(text.length));
@@ -171,15 +170,8 @@ function outcomeOfChild(run: Run, state: FinishedState | 0, text: Uint8Array): S
   return failed("TOO_LARGE", `With the child's result, the job's steps would exceed ${limits.stepsBytesMax} bytes.`);
 }
 
-/**
- * Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. With `rejected`,
- * those children need an approval to run again.
- */
-export function cancelOpenSteps(
-  run: Run,
-  among = stepsOf(run.s, run.journal),
-  rejected = isRejected(run.s, run.row),
-): void {
+/** Cancels a job's open steps. Their children follow at the end of the command, unless they are detached. */
+export function cancelOpenSteps(run: Run, among = stepsOf(run.s, run.journal)): void {
   const { s, journal } = run;
   const { tenant } = s;
   s.work.archivedBytes += (journal.steps + journal.signals) * workOfRow;
@@ -189,34 +181,34 @@ export function cancelOpenSteps(
     changeStep(run, step, { state: StepState.CANCELLED });
     const { childSeq, namespace } = step;
     if (childSeq !== 0 && !readStep(step).detached)
-      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant, rejected) });
+      defer(s, { namespace, rank: childSeq, run: () => cancelNowOrLater(s, childSeq, tenant) });
   }
 }
 
 /** A tree of children can have any size, so one entry cancels only this much of it, and leaves the rest to timers. */
 const cancelBudget = perEntry(() => ({ jobs: 1000, bytes: writtenBytesMax }));
 
-function cancelNowOrLater(s: State, seq: number, caller: Tenant, rejected: boolean): void {
+function cancelNowOrLater(s: State, seq: number, caller: Tenant): void {
   const row = liveJobRow(s, seq);
   if (row === -1 || wasMovedOutOfReach(s, row, caller)) return;
   if (caller.inScope !== undefined) s.tenant = caller; // The same then applies to the child's own children.
   const budget = cancelBudget(s);
   const journal = findJournal(s, row);
   budget.bytes -= textBytes(s, row) + (journal ? journal.size + journal.steps * workOfRow : 0);
-  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq, rejected);
-  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, rejected, dueMs: Math.max(1, s.logTimeMs) });
+  if (budget.jobs-- > 0 && budget.bytes > 0) return cancelOrphan(s, seq);
+  Object.assign(orphanTable.add(s, s.tenant.namespace, ""), { seq, dueMs: Math.max(1, s.logTimeMs) });
 }
 
 /** A parent controls its children in any queue, unless an operator has moved them out of the caller's queue scope. */
-export function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
+function wasMovedOutOfReach(s: State, row: number, caller: Tenant): boolean {
   if (canAccess(caller, s.queueOfJob(row))) return false;
   const { buf, queueStart, queueEnd } = s.readRequest(row, request);
   return findQueue(s, buf, queueStart, queueEnd, tenantOfJob(s, row)) !== s.queueOfJob(row);
 }
 
-export function cancelOrphan(s: State, seq: number, rejected: boolean): void {
+export function cancelOrphan(s: State, seq: number): void {
   const row = liveJobRow(s, seq);
-  if (row === -1 || !isVisible(s, row)) return;
-  if (rejected) inheritRejection(s, row);
+  // The parent may have been retried while this child was waiting for its timer.
+  if (row === -1 || !isVisible(s, row) || findCall(s, row) !== undefined) return;
   cancelJob(s, row, "its parent no longer waits for it");
 }

@@ -10,10 +10,9 @@ import {
   type Reason,
   ReasonCode,
 } from "../../core/reasons.js";
-import { liveJobRow } from "../../core/resolve.js";
-import type { State } from "../../core/state.js";
 import { approveCommand } from "../../lifecycle/holds.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
+import { childIdOf } from "./continuation.js";
 import { isAwaited } from "./finish.js";
 import { awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
@@ -31,7 +30,7 @@ export function explainSteps({ s, row }: ExplainSubject, reasons: Reason[]): voi
   if (question !== undefined) waits.unshift(question);
   reasons.push(...waits.slice(0, listedMax).map((wait) => explainWait(run, wait)));
   const calls = awaited.filter(({ kind }) => kind === StepKind.CALL);
-  if (calls.length > 0) reasons.push(explainCalls(s, calls));
+  if (calls.length > 0) reasons.push(explainCalls(calls));
 }
 
 function explainWait(run: Run, wait: Step): Reason {
@@ -50,10 +49,7 @@ function explainWait(run: Run, wait: Step): Reason {
   if (options.length > listedMax) options.splice(listedMax, Infinity, `${options.length - listedMax} more`);
   const detail = options.join(" or ");
   const message = `The job is waiting in step ${quoted(name)} for ${detail}. The step times out at ${formatTime(untilMs)}.`;
-  const jobIds = childIds(
-    run.s,
-    steps.map((step) => findStep(run, step)!),
-  );
+  const jobIds = childIds(steps.map((step) => findStep(run, step)!));
   const remedy = question === "" ? withName(`corvo signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
   return { code, message, name, detail, untilMs, jobIds, remedy };
 }
@@ -64,9 +60,9 @@ function withName(command: string, name: string | undefined): string | undefined
   return argument && `${command} ${argument}`;
 }
 
-function explainCalls(s: State, calls: Step[]): Reason {
+function explainCalls(calls: Step[]): Reason {
   const name = nameOf(readStep(calls[0]));
-  const jobIds = childIds(s, calls);
+  const jobIds = childIds(calls);
   const detail = calls.length === 1 ? `the child job ${jobIds[0]}` : `${calls.length} child jobs`;
   const message =
     calls.length === 1
@@ -75,7 +71,7 @@ function explainCalls(s: State, calls: Step[]): Reason {
   return { code, message, name, detail, jobIds, current: calls.length };
 }
 
-function childIds(s: State, steps: Step[]): string[] {
+function childIds(steps: Step[]): string[] {
   const calls = steps.filter(({ kind, isOpen }) => kind === StepKind.CALL && isOpen).slice(0, listedMax);
-  return calls.map(({ childSeq }) => s.jobId(liveJobRow(s, childSeq)));
+  return calls.map(childIdOf);
 }

@@ -3,16 +3,26 @@
 // suspended and holds no worker. Start reading at `tables.ts` and `write.ts`.
 
 import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { refuse, Verb } from "@corvo/protocol";
-import { command, defineFeature, onTimer, rawCommand } from "../../core/feature.js";
+import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { countReservation, uncountReservation } from "../budgets/reservations.js";
 import { cancelOpenSteps, cancelOrphan, moveRefusal, reportToParent } from "./calls.js";
+import {
+  callsToContinue,
+  childRetryRefusal,
+  continueCall,
+  reattachChild,
+  requestContinuation,
+  valuesToContinue,
+} from "./continuation.js";
 import { forfeitReservations } from "./costs.js";
 import { explainSteps } from "./explain.js";
 import { checkSteps } from "./invariants.js";
@@ -21,6 +31,7 @@ import { archivedSteps, currentCursor, liveSteps } from "./read.js";
 import { clearSteps, removeUnhandledFailures, reviseSteps, revisionRefusal, reviveSteps } from "./retry.js";
 import { retryRefusal } from "./selection.js";
 import {
+  continuationTable,
   findJournal,
   findRun,
   journalTable,
@@ -35,15 +46,20 @@ import { signalJob, timeOut } from "./waits.js";
 import { writeSteps } from "./write.js";
 
 export const steps = defineFeature({
-  tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable],
+  tables: [journalTable, stepTable, signalTable, listenerTable, orphanTable, continuationTable],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true }],
-  commands: [rawCommand(Verb.WRITE_STEPS, writeSteps), command(StepService.method.signalJob, signalJob)],
-  queries: { liveSteps, archivedSteps },
+  commands: [
+    rawCommand(Verb.WRITE_STEPS, writeSteps),
+    command(StepService.method.signalJob, signalJob),
+    internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
+  ],
+  queries: { liveSteps, archivedSteps, callsToContinue, valuesToContinue },
+  properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
     onTimer(stepTable, timeOut),
     onTimer(orphanTable, (s, orphan) => {
-      cancelOrphan(s, orphan.seq, orphan.rejected);
+      cancelOrphan(s, orphan.seq);
       orphan.remove();
     }),
   ],
@@ -60,7 +76,11 @@ export const steps = defineFeature({
       return refuse("WRONG_STATE", message);
     },
     moving: uncountReservation,
-    moved: (s, row) => countReservation(s, row),
+    moved(s, row, from) {
+      countReservation(s, row);
+      if (from !== s.queueOfJob(row)) noteIntervention(s, row);
+    },
+    leased: requestContinuation,
     leaseEnded: forfeitReservations,
     iterationEnded(s, row) {
       const run = findRun(s, row);
@@ -75,8 +95,11 @@ export const steps = defineFeature({
     },
     jobRemoved: (s, row) => findJournal(s, row)?.remove(),
     failedJobReleased: removeUnhandledFailures,
-    admitRetry: retryRefusal,
-    revived: (s, row, _request, job) => reviveSteps(s, row, job),
+    admitRetry: (s, job, _request, _action, queue) => childRetryRefusal(s, job, queue) ?? retryRefusal(s, job),
+    revived(s, row, _request, job, queue) {
+      reviveSteps(s, row, job);
+      if (job.jobFlags & usesSteps) reattachChild(s, row, job, queue);
+    },
     restoredFromBackup(s) {
       for (const journal of journalTable.rows(s)) startEpoch(s, journal);
     },

@@ -3,6 +3,7 @@
 import { StepKind } from "@corvo/gen/corvo/v1/step_pb.js";
 import { isVisible, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { numericKey } from "../../core/tables/bytes.js";
 import { ensure } from "../../core/tables/invariant.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { holdsOf, isQuestion } from "../../lifecycle/holds.js";
@@ -11,6 +12,7 @@ import { isAwaited } from "./finish.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { findStep, nameOf, readStep } from "./records.js";
 import {
+  continuationTable,
   findRun,
   journalTable,
   listenerTable,
@@ -27,6 +29,7 @@ import {
 export function checkSteps(s: State): void {
   const { jobs } = s;
   let unowned = journalTable.count(s) + stepTable.count(s) + signalTable.count(s) + listenerTable.count(s);
+  unowned += continuationTable.count(s);
   for (let row = 0; row < jobs.rows; row++) {
     if (jobs.state(row) === 0) continue;
     const run = findRun(s, row);
@@ -51,7 +54,14 @@ function checkJournal(run: Run): number {
     `row ${row} miscounts its steps or signals`,
   );
   ensure((steps.at(-1)?.version ?? 0) === journal.version, `the steps of row ${row} have the wrong version`);
-  let rows = 1 + steps.length + signals.length;
+  ensure(
+    steps.filter(({ isDormant }) => isDormant).length === journal.dormant,
+    `row ${row} miscounts its dormant calls`,
+  );
+  const isRequested = continuationTable.find(s, journal.namespace, numericKey(s.jobs.seq(row))) !== undefined;
+  const hasRun = s.jobs.state(row) === JobState.active || s.jobs.hasFlag(row, suspendedFlag);
+  ensure(journal.dormant > 0 ? isRequested || !hasRun : !isRequested, `the calls of row ${row} would not continue`);
+  let rows = 1 + steps.length + signals.length + Number(isRequested);
   for (const [i, step] of steps.entries()) {
     ensure(i === 0 || steps[i - 1].version < step.version, `step ${step.serial} is out of order`);
     rows += checkStep(run, step);
@@ -70,7 +80,10 @@ function checkStep(run: Run, step: Step): number {
   ensure(listeners === expected, `step ${serial} has ${listeners} listeners, not ${expected}`);
   if (!isVisible(s, row)) return listeners;
   ensure((step.dueMs !== 0) === (isOpen && kind === StepKind.WAIT), `step ${serial} has the wrong timer`);
-  if (isOpen && kind === StepKind.CALL) {
+  if (step.isDormant) {
+    const child = liveJobRow(s, step.childSeq);
+    ensure(isOpen && (child === -1 || !isVisible(s, child)), `step ${serial} is dormant without a reason`);
+  } else if (isOpen && kind === StepKind.CALL) {
     const child = liveJobRow(s, step.childSeq);
     ensure(child !== -1 && s.jobs.hasFlag(child, usesSteps), `step ${serial} is waiting for a child that is gone`);
   }

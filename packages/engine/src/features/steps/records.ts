@@ -15,7 +15,17 @@ import { limits } from "@corvo/protocol";
 import { fieldEnd, textOf, varintAt } from "../../core/tables/bytes.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
-import { keyOf, link, type Run, type Signal, type Step, signalTable, stepTable, unlink } from "./tables.js";
+import {
+  endDormancy,
+  keyOf,
+  link,
+  type Run,
+  type Signal,
+  type Step,
+  signalTable,
+  stepTable,
+  unlink,
+} from "./tables.js";
 
 /** Each row that a command changes counts as this many written bytes, so that `writtenBytesMax` limits their number. */
 export const workOfRow = 512;
@@ -113,10 +123,12 @@ function stampFinish({ s, journal }: Run, fields: StepRecordInit): void {
 export const listenerSize = 200;
 
 /** Makes a step the journal's latest change, and derives its columns from its record. */
-function append({ s, journal }: Run, step: Step): void {
+function append(run: Run, step: Step): void {
+  const { s, journal } = run;
   const r = readStep(step);
   step.kind = r.kind;
   step.isOpen = r.state === StepState.OPEN;
+  if (!step.isOpen) endDormancy(run, step);
   step.version = journal.version;
   const listeners = step.isOpen ? r.signalsCount + r.stepsCount : 0;
   const inValue = countedSize(valueLength(r.buf, r.resultJsonStart, r.resultJsonEnd));

@@ -1,24 +1,22 @@
 // Removes the steps that a retry or a revision runs again. `selection.ts` decides which steps those are.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepRecordReader, UnreadSignalReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse } from "@corvo/protocol";
-import { readDocument } from "../../core/document.js";
 import type { Revision } from "../../core/hooks.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { findJob, tenantOfJob } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { isReference, parseReference } from "../../core/tables/value-reference.js";
-import { tenantOf } from "../../core/tenant.js";
 import { referencesOfOwnedRecord, releaseValues } from "../../core/values.js";
-import { addHold, descendantHold, holdLater } from "../../lifecycle/holds.js";
-import { descendantsOf } from "../../lifecycle/inheritance.js";
+import { totalsOf } from "../../lifecycle/ancestors.js";
+import { addHold, holdLater } from "../../lifecycle/holds.js";
+import { retryOptions } from "../../lifecycle/job-commands.js";
 import { endSuspension } from "../../lifecycle/suspension.js";
-import { cancelOpenSteps, wasMovedOutOfReach } from "./calls.js";
+import { cancelOpenSteps } from "./calls.js";
+import { hasChild, reopenCall } from "./continuation.js";
 import {
   addSignal,
   changeStep,
@@ -30,6 +28,7 @@ import {
   timestampMs,
   workOfRow,
 } from "./records.js";
+import { holdForRetry, holdForRevision } from "./repetition.js";
 import { hasLostWinner, noSuchStep, selectFrom, selectRepeated, selectUnhandledFailures } from "./selection.js";
 import {
   findOrAddRun,
@@ -44,8 +43,6 @@ import {
   unlink,
   usesSteps,
 } from "./tables.js";
-
-const duplicatesChild = "the job would call a child job again, although the earlier one has not finished";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -64,121 +61,107 @@ export function revisionRefusal(s: State, row: number, revision: Revision): Refu
 function keptCallRefusal({ s, row, journal }: Run, fromStep: string): Refusal | undefined {
   const steps = stepsOf(s, journal).map(({ bytes }) => bytes);
   const isRepeated = fromStep === "" ? () => false : selectFrom(steps, fromStep);
-  const { approvals } = descendantsOf(s, row);
+  const mayContinue = selectUnhandledFailures(steps);
+  const hasApproval = totalsOf(s, row)?.hasApproval;
   for (const bytes of steps) {
     const r = record.read(bytes);
-    const isOpen = r.state === StepState.OPEN;
-    if (r.kind !== StepKind.CALL || isRepeated(r) || !(isOpen || approvals > 0)) continue;
-    const problem = isOpen ? "is still working on" : "may have got an approval for";
+    const isOpen = r.state === StepState.OPEN || mayContinue(r);
+    if (r.kind !== StepKind.CALL || isRepeated(r) || !(isOpen || hasApproval)) continue;
+    const problem = isOpen ? "has not finished its work on" : "may have got an approval for";
     const message = `The child job of step ${quoted(nameOf(r))} ${problem} the old payload or checkpoint. Run that step again with "from_step" or "from_start", or reject the job and enqueue a new one.`;
     return refuse("WRONG_STATE", message, { field: "from_step" });
   }
   return undefined;
 }
 
-/** Gives a retried job the steps that it keeps. The signals that the other steps had taken become unread again. */
+/**
+ * Gives a retried job the steps that it keeps, and reopens the calls that continue their children. The signals that the
+ * other steps had taken become unread again.
+ */
 export function reviveSteps(s: State, row: number, job: ArchivedJobReader): void {
-  if ((job.jobFlags & usesSteps) === 0) return;
+  const removed = job.jobFlags & usesSteps ? restoreSteps(findOrAddRun(s, row), job) : [];
+  const hold = job.jobFlags === 0 ? undefined : holdForRetry(s, row, removed, job.state === JobState.completed);
+  if (hold !== undefined) holdLater(s, row, hold);
+}
+
+/** Returns the records that the job has lost. */
+function restoreSteps(run: Run, job: ArchivedJobReader): Uint8Array[] {
+  const { s, row } = run;
   const steps = archivedOwnedRecords(stepTable, job);
   const isRepeated = selectRepeated(s, job, steps);
-  const run = findOrAddRun(s, row);
-  const removed = new Set<string>();
+  const { fromStep, fromStart } = retryOptions(s.command);
+  const undone = new Set<string>();
+  const removed: Uint8Array[] = [];
+  const continued: Step[] = [];
   for (const bytes of steps) {
     const r = record.read(bytes);
-    if (r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, removed)) {
+    const isKept = r.state !== StepState.CANCELLED && !isRepeated(r) && !hasLostWinner(r, undone);
+    if (!isKept) undone.add(nameOf(r));
+    const isChosen = (fromStep !== "" || fromStart || job.state === JobState.completed) && isRepeated(r);
+    if (isKept || (hasChild(r) && !isChosen)) {
       run.journal.version = r.finishedVersion;
-      insertStep(run, nameOf(r), bytes);
+      const step = insertStep(run, nameOf(r), bytes);
+      if (!isKept) continued.push(step);
       continue;
     }
-    removed.add(nameOf(r));
+    removed.push(bytes);
     const result = bytes.subarray(r.resultJsonStart, r.resultJsonEnd);
     if (r.trigger === WaitTrigger.SIGNAL) returnSignal(run, r);
     else if (isReference(result)) releaseValues(s, row, [parseReference(result)]);
   }
   for (const bytes of archivedOwnedRecords(signalTable, job)) restoreSignal(run, bytes);
-  const reason = whyReviewRetry(run, steps, removed, job.state === JobState.completed);
-  if (reason !== undefined) holdLater(s, row, { kind: HoldKind.REPETITION, reason });
-}
-
-/**
- * Returns why a retry needs a reviewer's consent. An approval covers its work only once, even if a child has asked for
- * it. A call that runs again starts a new child, so it repeats whatever the old child has done or is still doing.
- */
-function whyReviewRetry(
-  { s, row }: Run,
-  steps: Uint8Array[],
-  removed: ReadonlySet<string>,
-  hasCompleted: boolean,
-): string | undefined {
-  const { approvals } = descendantsOf(s, row);
-  const document = readDocument(s, row);
-  // A checkpoint can remember an answer whose step is gone.
-  let keepsApproval = document.checkpointJsonEnd > document.checkpointJsonStart && approvals + document.approvals > 0;
-  let repeatsWork = hasCompleted;
-  for (const bytes of steps) {
-    const r = record.read(bytes);
-    const isCall = r.kind === StepKind.CALL;
-    if (!removed.has(nameOf(r))) keepsApproval ||= r.approved || (isCall && approvals > 0);
-    else if (isCall && !r.detached && findJob(s, bytes, r.childJobIdStart, r.childJobIdEnd, tenantOfJob(s, row)) >= 0)
-      return duplicatesChild;
-    else repeatsWork ||= isCall || r.state === StepState.COMPLETED;
-  }
-  return keepsApproval && repeatsWork ? "the job may repeat work without asking for approval again" : undefined;
+  for (const call of continued) reopenCall(run, call);
+  return removed;
 }
 
 /** Lets a job that was held instead of dying repeat the same steps as a retry. It would otherwise replay its failure. */
 export function removeUnhandledFailures(s: State, row: number): void {
   const run = findRun(s, row);
-  if (run === undefined) return;
-  const steps = stepsOf(s, run.journal).map(({ bytes }) => bytes);
-  const reason = whyReviewRetry(run, steps, repeatSteps(run, false, selectUnhandledFailures), false);
-  // `repeatSteps` has already held the job for an unfinished child.
-  if (reason !== undefined && reason !== duplicatesChild) addHold(s, row, { kind: HoldKind.REPETITION, reason });
+  const hold = run && holdForRetry(s, row, repeatSteps(run, selectUnhandledFailures, hasChild), false);
+  if (hold !== undefined) addHold(s, row, hold);
 }
 
 /** Removes the steps that a reviewer wants to run again. New input also voids all questions and their answers. */
 export function reviseSteps(s: State, row: number, { hasNewInput, fromStep, fromStart }: Revision): void {
   const run = findRun(s, row);
   if (run === undefined) return;
-  repeatSteps(run, hasNewInput, (steps) => {
+  const removed = repeatSteps(run, (steps) => {
     const isChosen = fromStep === "" ? () => fromStart : selectFrom(steps, fromStep);
     return (r) => isChosen(r) || (hasNewInput && r.questionEnd > 0);
   });
+  const hold = holdForRevision(s, row, removed);
+  if (hold !== undefined) addHold(s, row, hold);
 }
 
 /**
- * Removes some steps of a held job, together with the waits that depend on them, and returns their names. The job is then
- * no longer suspended.
+ * Removes some steps of a held job, together with the waits that depend on them, and returns their records. The calls that
+ * `continues` accepts are reopened instead. The job is then no longer suspended.
  */
-function repeatSteps(run: Run, hasNewInput: boolean, select: typeof selectUnhandledFailures): ReadonlySet<string> {
+function repeatSteps(
+  run: Run,
+  select: typeof selectUnhandledFailures,
+  continues: typeof hasChild = () => false,
+): Uint8Array[] {
   const { s, row } = run;
   const steps = stepsOf(s, run.journal);
   s.work.archivedBytes += steps.length * workOfRow;
   const isRepeated = select(steps.map(({ bytes }) => bytes));
-  const removed = new Set<string>();
+  const undone = new Set<string>();
   const repeated = steps.filter((step) => {
     const r = readStep(step);
-    const waitsInVain = step.isOpen && step.load().steps.some((name) => removed.has(name));
-    return (isRepeated(r) || hasLostWinner(r, removed) || waitsInVain) && removed.add(nameOf(r));
+    const waitsInVain = step.isOpen && step.load().steps.some((name) => undone.has(name));
+    return (isRepeated(r) || hasLostWinner(r, undone) || waitsInVain) && undone.add(nameOf(r));
   });
-  if (repeated.length === 0) return removed;
+  if (repeated.length === 0) return [];
+  const continued = repeated.filter((step) => continues(readStep(step)));
+  const removed = repeated.filter((step) => !continues(readStep(step)));
+  const records = removed.map(({ bytes }) => bytes);
   endSuspension(s, row);
-  const calls = repeated.filter((step) => readStep(step).kind === StepKind.CALL);
-  const hold = calls.length > 0 ? descendantHold(s, row) : undefined;
-  if (hold !== undefined) addHold(s, row, hold);
-  if (calls.some((call) => childSurvives(s, call)))
-    addHold(s, row, { kind: HoldKind.REPETITION, reason: duplicatesChild });
-  cancelOpenSteps(run, repeated, hasNewInput);
-  returnSignals(run, repeated);
-  removeSteps(run, repeated);
-  return removed;
-}
-
-/** Reports whether a child that is not detached keeps running when its step is removed, because it was retried or moved. */
-function childSurvives(s: State, call: Step): boolean {
-  const { buf, detached, childJobIdStart, childJobIdEnd } = readStep(call);
-  const child = detached ? -1 : findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOf(call.namespace));
-  return child >= 0 && (!call.isOpen || wasMovedOutOfReach(s, child, s.tenant));
+  cancelOpenSteps(run, removed);
+  returnSignals(run, removed);
+  removeSteps(run, removed);
+  for (const call of continued) reopenCall(run, call);
+  return records;
 }
 
 /** Makes the signals that these steps have taken unread again, ahead of the other unread signals. */

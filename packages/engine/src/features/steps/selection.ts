@@ -30,7 +30,11 @@ function findRecord(steps: readonly Uint8Array[], name: string): Uint8Array | un
 }
 
 /** Returns a test for the completed and failed steps that the current command runs again. */
-export function selectRepeated(s: State, job: ArchivedJobReader, steps: Uint8Array[]): (r: StepRecordReader) => boolean {
+export function selectRepeated(
+  s: State,
+  job: ArchivedJobReader,
+  steps: Uint8Array[],
+): (r: StepRecordReader) => boolean {
   const { fromStep, fromStart } = retryOptions(s.command);
   if (fromStep !== "") return selectFrom(steps, fromStep);
   if (fromStart || job.state === JobState.completed) return () => true;

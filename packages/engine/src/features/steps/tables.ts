@@ -20,11 +20,12 @@ export const usesSteps = jobFlag(16);
  * - `epochFence` and `epochSerial` are part of every cursor. See `startEpoch`.
  * - `size` counts towards `limits.stepsBytesMax`.
  * - `suspension` numbers the job's suspensions, and `needed` is how many more steps must finish before it resumes.
+ * - `dormant` counts the steps with `isDormant`.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
-  numbers: ["lastStep", "lastSignal", "epochFence", "epochSerial", "size", "suspension"],
+  numbers: ["lastStep", "lastSignal", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
 });
 export type Journal = RowIn<typeof journalTable>;
@@ -36,6 +37,7 @@ export type Journal = RowIn<typeof journalTable>;
  * - `suspension` is the number of the latest suspension that waited for this step.
  * - `lastListener` is the serial of an open wait's last row in `listenerTable`.
  * - `settledFence` is the fencing token of the latest lease under which a failed execution was charged.
+ * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
  */
 export const stepTable = defineTable({
   kind: 26,
@@ -45,7 +47,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence"],
   integers: ["version", "kind", "size"],
-  flags: ["isOpen"],
+  flags: ["isOpen", "isDormant"],
 });
 export type Step = RowIn<typeof stepTable>;
 
@@ -71,8 +73,10 @@ export const orphanTable = defineTable({
   owner: "namespace",
   relativeTimers: true,
   numbers: ["seq"],
-  flags: ["rejected"],
 });
+
+/** The jobs whose dormant calls the leader has to continue. The key is the job's sequence number. */
+export const continuationTable = defineTable({ kind: 56, owner: "namespace", numbers: ["seq"] });
 
 /** An unfinished job together with its journal. */
 export interface Run {
@@ -107,6 +111,13 @@ export function findOrAddRun(s: State, row: number): Run {
 export function startEpoch(s: State, journal: Journal): void {
   journal.epochFence = s.lastFence;
   journal.epochSerial = s.entities.lastSerial;
+}
+
+/** Call this when a step finishes, or its child runs again. */
+export function endDormancy({ s, journal }: Run, step: Step): void {
+  if (!step.isDormant) return;
+  step.isDormant = false;
+  if (--journal.dormant === 0) continuationTable.find(s, journal.namespace, numericKey(step.jobSeq))?.remove();
 }
 
 const key = new Writer(512);

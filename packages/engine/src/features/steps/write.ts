@@ -25,10 +25,11 @@ import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { JobState, jobStateNames } from "../../core/tables/job-table.js";
 import { storeValue } from "../../core/values.js";
-import { ancestorsOf, Inheritance } from "../../lifecycle/inheritance.js";
+import { payersOf } from "../../lifecycle/ancestors.js";
+import { Inheritance } from "../../lifecycle/inheritance.js";
 import { applyReports, staleFence } from "../../lifecycle/leases.js";
 import { suspendActive } from "../../lifecycle/suspension.js";
-import { tagBudgets } from "../budgets/budgets.js";
+import { budgetsOfPayer, tagBudgets } from "../budgets/budgets.js";
 import { reservedByJob } from "../budgets/reservations.js";
 import { emptyUsage, readUsage, type Usage } from "../budgets/usage.js";
 import { type Call, callsRefusal, startCall } from "./calls.js";
@@ -235,10 +236,10 @@ function hasChangedQuestion(run: Run | undefined, { name, wait }: Write): boolea
 function budgetWorkRefusal(s: State, row: number, writes: Write[]): Refusal | undefined {
   const count = writes.filter(({ kind }) => kind === StepKind.RUN).length;
   if (count <= 100) return undefined;
-  const ancestors = ancestorsOf(s, row);
-  const budgets = [row, ...ancestors].reduce((sum, one) => sum + tagBudgets(s, one).length, 0);
+  const payers = payersOf(s, row);
+  const budgets = payers.flatMap((one) => (one.row === -1 ? budgetsOfPayer(s, one) : tagBudgets(s, one.row))).length;
   const paid = reservedByJob(s, row) > 0 ? count : writes.filter((one) => one.usage || one.reserveUsd > 0).length;
-  if (count * budgets <= 100_000 && paid * ancestors.length ** 2 <= 10_000) return undefined;
+  if (count * budgets <= 100_000 && paid * (payers.length - 1) ** 2 <= 10_000) return undefined;
   const message =
     "The job has too many budgets or ancestors to record this many steps at once. Send up to 100 steps in each update.";
   return refuse("TOO_LARGE", message, { field: "steps" });
@@ -332,10 +333,10 @@ function recordOutcome(run: Run, write: Write, open: Step | undefined, spending:
 /** Counts the steps that have finished in the same command that suspends the job, so that no wake-up can be lost. */
 function suspendRun(run: Run, { names, count }: Suspension): void {
   const { s, row, journal } = run;
-  const open = Array.from(names, (name) => findStep(run, name)!).filter(({ isOpen }) => isOpen);
+  const steps = Array.from(names, (name) => findStep(run, name)!);
   journal.suspension++;
-  journal.needed = count - (names.size - open.length);
-  for (const step of open) step.suspension = journal.suspension;
+  journal.needed = count - steps.filter(({ isOpen }) => !isOpen).length;
+  for (const step of steps) step.suspension = journal.suspension;
   suspendActive(s, row);
   resumeOrWait(run);
 }

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putDouble, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -46,6 +46,7 @@ export class JobDocumentReader extends Reader {
   releaseReasonEnd = 0;
   parentStepStart = 0;
   parentStepEnd = 0;
+  detached = -0;
   holdsStart = 0;
   holdsEnd = 0;
   holdsTotal = -0;
@@ -100,6 +101,7 @@ export class JobDocumentReader extends Reader {
     this.releaseReasonEnd = 0;
     this.parentStepStart = 0;
     this.parentStepEnd = 0;
+    this.detached = 0;
     this.holdsStart = 0;
     this.holdsEnd = 0;
     this.holdsTotal = 0;
@@ -482,6 +484,21 @@ export class JobDocumentReader extends Reader {
           this.parentStepEnd = pos += n;
           break;
         }
+        case 39: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.detached = b;
+          } else {
+            this.pos = pos;
+            this.detached = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         case 50: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -502,8 +519,8 @@ export class JobDocumentReader extends Reader {
         }
         case 51: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -517,8 +534,8 @@ export class JobDocumentReader extends Reader {
         }
         case 52: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8192) !== 0) this.hasUnknown = true;
-          seen |= 8192;
+          if ((seen & 16384) !== 0) this.hasUnknown = true;
+          seen |= 16384;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -554,8 +571,8 @@ export class JobDocumentReader extends Reader {
         }
         case 54: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16384) !== 0) this.hasUnknown = true;
-          seen |= 16384;
+          if ((seen & 32768) !== 0) this.hasUnknown = true;
+          seen |= 32768;
           const short = shortVarint(buf, pos, end);
           if (short >= 0) {
             pos += (short & 3) + 1;
@@ -609,8 +626,8 @@ export class JobDocumentReader extends Reader {
         }
         case 57: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32768) !== 0) this.hasUnknown = true;
-          seen |= 32768;
+          if ((seen & 65536) !== 0) this.hasUnknown = true;
+          seen |= 65536;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -653,6 +670,7 @@ export const JobDocumentTag = {
   releases: 256,
   releaseReason: 266,
   parentStep: 306,
+  detached: 312,
   holds: 402,
   holdsTotal: 408,
   holdsIndex: 416,
@@ -685,6 +703,7 @@ export interface JobDocumentInit {
   releases?: number;
   releaseReason?: string | Uint8Array;
   parentStep?: string | Uint8Array;
+  detached?: number;
   holds?: string | Uint8Array;
   holdsTotal?: number;
   holdsIndex?: number | bigint;
@@ -724,6 +743,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
   if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
+  if (init.detached !== undefined && init.detached !== 0) putUint32(w, 312, init.detached);
   if (init.holds !== undefined && init.holds.length > 0) putStringOrBytes(w, 402, init.holds);
   if (init.holdsTotal !== undefined && init.holdsTotal !== 0) putUint32(w, 408, init.holdsTotal);
   if (init.holdsIndex !== undefined && init.holdsIndex != 0) putInt64OrBigInt(w, 416, init.holdsIndex);
@@ -732,118 +752,6 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.lineage !== undefined && init.lineage.length > 0) putStringOrBytes(w, 442, init.lineage);
   if (init.exceededLimits !== undefined && init.exceededLimits.length > 0) putStringOrBytes(w, 450, init.exceededLimits);
   if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 456, init.approvals);
-}
-
-/** Reads corvo.internal.v1.Descendants. */
-export class DescendantsReader extends Reader {
-  costNanos = -0;
-  undecidedHolds = -0;
-  countedSinceMs = -0;
-  approvals = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.costNanos = 0;
-    this.undecidedHolds = 0;
-    this.countedSinceMs = 0;
-    this.approvals = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          if (end - pos < 8) truncated(pos);
-          this.costNanos = doubleAt(buf, pos);
-          pos += 8;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.undecidedHolds = b;
-          } else {
-            this.pos = pos;
-            this.undecidedHolds = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          if (end - pos < 8) truncated(pos);
-          this.countedSinceMs = doubleAt(buf, pos);
-          pos += 8;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.approvals = b;
-          } else {
-            this.pos = pos;
-            this.approvals = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.internal.v1.Descendants for the put functions. */
-export const DescendantsTag = {
-  costNanos: 9,
-  undecidedHolds: 16,
-  countedSinceMs: 25,
-  approvals: 32,
-} as const;
-
-/** What `encodeDescendants` writes. What is absent or zero is not written. */
-export interface DescendantsInit {
-  costNanos?: number;
-  undecidedHolds?: number;
-  countedSinceMs?: number;
-  approvals?: number;
-}
-
-/** Writes the fields of corvo.internal.v1.Descendants, without a length before them. */
-export function encodeDescendants(w: Writer, init: DescendantsInit): void {
-  if (init.costNanos !== undefined && (init.costNanos !== 0 || Object.is(init.costNanos, -0))) putDouble(w, 9, init.costNanos);
-  if (init.undecidedHolds !== undefined && init.undecidedHolds !== 0) putUint32(w, 16, init.undecidedHolds);
-  if (init.countedSinceMs !== undefined && (init.countedSinceMs !== 0 || Object.is(init.countedSinceMs, -0))) putDouble(w, 25, init.countedSinceMs);
-  if (init.approvals !== undefined && init.approvals !== 0) putUint32(w, 32, init.approvals);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */

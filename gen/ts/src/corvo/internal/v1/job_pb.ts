@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIqUFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNOgaatRgCCAEibwoLRGVzY2VuZGFudHMSEgoKY29zdF9uYW5vcxgBIAEoARIXCg91bmRlY2lkZWRfaG9sZHMYAiABKA0SGAoQY291bnRlZF9zaW5jZV9tcxgDIAEoARIRCglhcHByb3ZhbHMYBCABKA06Bpq1GAIIASIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiWAoPRXhwb3J0ZWRMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoCRIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIUCgxtYXhfY29zdF91c2QYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAxCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrcFCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNOgaatRgCCAEiHwoPQ292ZXJpbmdCdWRnZXRzEgwKBGtleXMYASADKAkiKQoISG9sZExpc3QSHQoFaG9sZHMYASADKAsyDi5jb3J2by52MS5Ib2xkIlIKB0xpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygBEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhYKDm1heF9jb3N0X25hbm9zGAQgASgBIlgKD0V4cG9ydGVkTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAkSDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFAoMbWF4X2Nvc3RfdXNkGAQgASgBIrMBCg9JdGVyYXRpb25SZWNvcmQSCgoCaWQYASABKA0SEQoJaXRlcmF0aW9uGAIgASgNEg4KBnN0YXR1cxgDIAEoDRIXCg9jaGVja3BvaW50X2pzb24YBCABKAwSEwoLaG9sZF9yZWFzb24YBSABKAwSEwoLcmVzdWx0X2pzb24YBiABKAwSDQoFdXNhZ2UYByABKAwSFwoFYXRfbXMYCCABKARCCIq1GAQyAm1zOgaatRgCCAEirAEKCkpvYkZhaWx1cmUSDwoHYXR0ZW1wdBgBIAEoDRINCgVlcnJvchgCIAEoDBIRCgliYWNrdHJhY2UYAyABKAwSFwoFYXRfbXMYBCABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgFIAEoDBIfCg1zdGFydGVkX2F0X21zGAYgASgEQgiKtRgEMgJtcxIWCg53b3JrZXJfdmVyc2lvbhgHIAEoDDoGmrUYAggBIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -164,6 +164,13 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   parentStep: Uint8Array;
 
   /**
+   * 1: that step has detached the job.
+   *
+   * @generated from field: uint32 detached = 39;
+   */
+  detached: number;
+
+  /**
    * The job's holds, as a `HoldList`. A finished job keeps those that it had when it finished.
    *
    * @generated from field: bytes holds = 50;
@@ -228,45 +235,24 @@ export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 0);
 
 /**
- * What has happened to the descendants of a job while it was unfinished.
+ * The budgets with a per-job limit that covered an ancestor when it finished.
  *
- * @generated from message corvo.internal.v1.Descendants
+ * @generated from message corvo.internal.v1.CoveringBudgets
  */
-export type Descendants = Message<"corvo.internal.v1.Descendants"> & {
+export type CoveringBudgets = Message<"corvo.internal.v1.CoveringBudgets"> & {
   /**
-   * Their cost in billionths of a dollar.
+   * The keys of their rows.
    *
-   * @generated from field: double cost_nanos = 1;
+   * @generated from field: repeated string keys = 1;
    */
-  costNanos: number;
-
-  /**
-   * How many of their holds needed a decision, and were not approved.
-   *
-   * @generated from field: uint32 undecided_holds = 2;
-   */
-  undecidedHolds: number;
-
-  /**
-   * The log time at which `undecided_holds` last rose from 0, or the job was retried. Older holds cannot lower it.
-   *
-   * @generated from field: double counted_since_ms = 3;
-   */
-  countedSinceMs: number;
-
-  /**
-   * How many of their questions were approved.
-   *
-   * @generated from field: uint32 approvals = 4;
-   */
-  approvals: number;
+  keys: string[];
 };
 
 /**
- * Describes the message corvo.internal.v1.Descendants.
- * Use `create(DescendantsSchema)` to create a new message.
+ * Describes the message corvo.internal.v1.CoveringBudgets.
+ * Use `create(CoveringBudgetsSchema)` to create a new message.
  */
-export const DescendantsSchema: GenMessage<Descendants> = /*@__PURE__*/
+export const CoveringBudgetsSchema: GenMessage<CoveringBudgets> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 1);
 
 /**
@@ -297,7 +283,7 @@ export const HoldListSchema: GenMessage<HoldList> = /*@__PURE__*/
  */
 export type Lineage = Message<"corvo.internal.v1.Lineage"> & {
   /**
-   * The sequence numbers of the ancestors that were unfinished when the job was added, outermost first.
+   * The sequence numbers of the ancestors, outermost first.
    *
    * @generated from field: repeated double ancestors = 1;
    */

@@ -497,6 +497,124 @@ export function encodeLeadershipCommand(w: Writer, init: LeadershipCommandInit):
   if (init.pauseMs !== undefined && init.pauseMs != 0) putInt64OrBigInt(w, 8, init.pauseMs);
 }
 
+/** Reads corvo.internal.v1.ContinueCallCommand. */
+export class ContinueCallCommandReader extends Reader {
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  parentIdStart = 0;
+  parentIdEnd = 0;
+  stepStart = 0;
+  stepEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.parentIdStart = 0;
+    this.parentIdEnd = 0;
+    this.stepStart = 0;
+    this.stepEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.parentIdEnd !== 0) this.hasUnknown = true;
+          this.parentIdStart = pos;
+          this.parentIdEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepEnd !== 0) this.hasUnknown = true;
+          this.stepStart = pos;
+          this.stepEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.ContinueCallCommand for the put functions. */
+export const ContinueCallCommandTag = {
+  jobId: 10,
+  parentId: 18,
+  step: 26,
+} as const;
+
+/** What `encodeContinueCallCommand` writes. What is absent or zero is not written. */
+export interface ContinueCallCommandInit {
+  jobId?: string | Uint8Array;
+  parentId?: string | Uint8Array;
+  step?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.internal.v1.ContinueCallCommand, without a length before them. */
+export function encodeContinueCallCommand(w: Writer, init: ContinueCallCommandInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.parentId !== undefined && init.parentId.length > 0) putStringOrBytes(w, 18, init.parentId);
+  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 26, init.step);
+}
+
 /** Reads corvo.internal.v1.StateHashCommand. */
 export class StateHashCommandReader extends Reader {
   index = -0;

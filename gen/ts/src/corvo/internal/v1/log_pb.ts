@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEi2QEKDFB1cmdlQ29tbWFuZBIhCg9lbmRlZF9iZWZvcmVfbXMYASABKARCCIq1GAQyAm1zEjUKCXJldGVudGlvbhgCIAEoCzIiLmNvcnZvLmludGVybmFsLnYxLlNlcnZlclJldGVudGlvbhIiChBmb3JnZXRfYmVmb3JlX21zGAMgASgEQgiKtRgEMgJtcxINCgVlcmFzZRgEIAEoCBIeChFjaGVja2VkX2RlbGV0aW9ucxgFIAEoBEgAiAEBOgaatRgCCAFCFAoSX2NoZWNrZWRfZGVsZXRpb25zIlYKEkVyYXNlUXVvdGVzQ29tbWFuZBIQCghqb2Jfc2VxcxgBIAMoBBIXCg9maXJzdF9ldmVudF9zZXEYAiABKAQSFQoNYXVkaXRfc2VyaWFscxgDIAMoBCKgAQoPU2VydmVyUmV0ZW50aW9uEh4KDGNvbXBsZXRlZF9tcxgBIAEoBEIIirUYBDICbXMSGQoHZGVhZF9tcxgCIAEoBEIIirUYBDICbXMSHgoMY2FuY2VsbGVkX21zGAMgASgEQgiKtRgEMgJtcxIRCgltYXhfYnl0ZXMYBCABKAQSFwoPc2hhcmRfbWF4X2J5dGVzGAUgASgEOgaatRgCCAEiQQoLUHVyZ2VSZXN1bHQSEQoJY29tcGxldGVkGAEgASgEEgwKBGRlYWQYAiABKAQSEQoJY2FuY2VsbGVkGAMgASgEIk8KFFNjaGVkdWxlU2xvdHNDb21tYW5kEi8KBXNsb3RzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90czoGmrUYAggBIicKDFNjaGVkdWxlU2xvdBIXCgVhdF9tcxgBIAEoBEIIirUYBDICbXMixwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zIsoBChJGaW5pc2hlZEpvYkNvbW1hbmQSDwoHcmVxdWVzdBgBIAEoDBIUCgxhcmNoaXZlZF9qb2IYAiABKAwSDwoHc2VnbWVudBgDIAEoDRIOCgZvZmZzZXQYBCABKA0SMgoGb3RoZXJzGAUgAygLMiIuY29ydm8uaW50ZXJuYWwudjEuRmluaXNoZWRKb2JGYWN0EjAKBnZhbHVlcxgGIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLkF0dGFjaGVkVmFsdWU6Bpq1GAIIASI7Cg1BdHRhY2hlZFZhbHVlEhEKCXJlZmVyZW5jZRgBIAEoDBIPCgdjb250ZW50GAIgASgMOgaatRgCCAEigwEKD0ZpbmlzaGVkSm9iRmFjdBILCgNzZXEYASABKAQSDQoFc3RhdGUYAiABKA0SHAoKY3JlYXRlZF9tcxgDIAEoBEIIirUYBDICbXMSDQoFcXVldWUYBCABKAwSDwoHc2VnbWVudBgFIAEoDRIOCgZvZmZzZXQYBiABKA06Bpq1GAIIASr1BAoMSW50ZXJuYWxWZXJiEh0KGUlOVEVSTkFMX1ZFUkJfVU5TUEVDSUZJRUQQABIcChhJTlRFUk5BTF9WRVJCX0JVTEtfU1RBUlQQKhIdChlJTlRFUk5BTF9WRVJCX1NFVF9BUElfS0VZEDMSFgoSSU5URVJOQUxfVkVSQl9USUNLEEASHAoYSU5URVJOQUxfVkVSQl9MRUFERVJTSElQEEESHAoYSU5URVJOQUxfVkVSQl9TVEFURV9IQVNIEEISFwoTSU5URVJOQUxfVkVSQl9QVVJHRRBDEiAKHElOVEVSTkFMX1ZFUkJfU0NIRURVTEVfU0xPVFMQRBIcChhJTlRFUk5BTF9WRVJCX0JVTEtfQ0hVTksQSBIjCh9JTlRFUk5BTF9WRVJCX1dFQkhPT0tfREVMSVZFUkVEEEwSFwoTSU5URVJOQUxfVkVSQl9BVURJVBBQEhsKF0lOVEVSTkFMX1ZFUkJfS0VZU19VU0VEEFESHQoZSU5URVJOQUxfVkVSQl9BVVRIX1NFQ1JFVBBSEh0KGUlOVEVSTkFMX1ZFUkJfRU5EX1NFU1NJT04QUxIcChhJTlRFUk5BTF9WRVJCX1NFVF9NRU1CRVIQVBIfChtJTlRFUk5BTF9WRVJCX1JFTU9WRV9NRU1CRVIQVRIhCh1JTlRFUk5BTF9WRVJCX1BMQUNFX05BTUVTUEFDRRBWEiEKHUlOVEVSTkFMX1ZFUkJfU0VSVkVSX1NFVFRJTkdTEFkSHgoaSU5URVJOQUxfVkVSQl9QVVRfRE9DVU1FTlQQWhIeChpJTlRFUk5BTF9WRVJCX0VSQVNFX1FVT1RFUxB2QjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMijQEKB0NvbW1hbmQSDAoEdmVyYhgBIAEoBRINCgVmbGFncxgCIAEoDRIRCgluYW1lc3BhY2UYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEhQKDHJlcXVlc3RfaGFzaBgFIAEoDBIMCgRib2R5GAYgASgMEhMKC3F1ZXVlX3Njb3BlGAcgASgJOgaatRgCCAEiXAoVU2VydmVyU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEInkKDVNlcnZlclNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSCgoCaWQYAyABKAkSDwoHY29udGVudBgEIAEoDBIPCgdlbmFibGVkGAUgASgIEhwKCmNyZWF0ZWRfbXMYBiABKARCCIq1GAQyAm1zIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KE0NvbnRpbnVlQ2FsbENvbW1hbmQSDgoGam9iX2lkGAEgASgJEhEKCXBhcmVudF9pZBgCIAEoCRIMCgRzdGVwGAMgASgJOgaatRgCCAEiTgoQU3RhdGVIYXNoQ29tbWFuZBINCgVpbmRleBgBIAEoBBIQCghoYXNoX2xvdxgCIAEoDRIRCgloYXNoX2hpZ2gYAyABKA06Bpq1GAIIASLZAQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXMSNQoJcmV0ZW50aW9uGAIgASgLMiIuY29ydm8uaW50ZXJuYWwudjEuU2VydmVyUmV0ZW50aW9uEiIKEGZvcmdldF9iZWZvcmVfbXMYAyABKARCCIq1GAQyAm1zEg0KBWVyYXNlGAQgASgIEh4KEWNoZWNrZWRfZGVsZXRpb25zGAUgASgESACIAQE6Bpq1GAIIAUIUChJfY2hlY2tlZF9kZWxldGlvbnMiVgoSRXJhc2VRdW90ZXNDb21tYW5kEhAKCGpvYl9zZXFzGAEgAygEEhcKD2ZpcnN0X2V2ZW50X3NlcRgCIAEoBBIVCg1hdWRpdF9zZXJpYWxzGAMgAygEIqABCg9TZXJ2ZXJSZXRlbnRpb24SHgoMY29tcGxldGVkX21zGAEgASgEQgiKtRgEMgJtcxIZCgdkZWFkX21zGAIgASgEQgiKtRgEMgJtcxIeCgxjYW5jZWxsZWRfbXMYAyABKARCCIq1GAQyAm1zEhEKCW1heF9ieXRlcxgEIAEoBBIXCg9zaGFyZF9tYXhfYnl0ZXMYBSABKAQ6Bpq1GAIIASJBCgtQdXJnZVJlc3VsdBIRCgljb21wbGV0ZWQYASABKAQSDAoEZGVhZBgCIAEoBBIRCgljYW5jZWxsZWQYAyABKAQiTwoUU2NoZWR1bGVTbG90c0NvbW1hbmQSLwoFc2xvdHMYASADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3RzOgaatRgCCAEiJwoMU2NoZWR1bGVTbG90EhcKBWF0X21zGAEgASgEQgiKtRgEMgJtcyLHAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXMiygEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3QSMAoGdmFsdWVzGAYgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuQXR0YWNoZWRWYWx1ZToGmrUYAggBIjsKDUF0dGFjaGVkVmFsdWUSEQoJcmVmZXJlbmNlGAEgASgMEg8KB2NvbnRlbnQYAiABKAw6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKpYFCgxJbnRlcm5hbFZlcmISHQoZSU5URVJOQUxfVkVSQl9VTlNQRUNJRklFRBAAEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19TVEFSVBAqEh0KGUlOVEVSTkFMX1ZFUkJfU0VUX0FQSV9LRVkQMxIWChJJTlRFUk5BTF9WRVJCX1RJQ0sQQBIcChhJTlRFUk5BTF9WRVJCX0xFQURFUlNISVAQQRIcChhJTlRFUk5BTF9WRVJCX1NUQVRFX0hBU0gQQhIXChNJTlRFUk5BTF9WRVJCX1BVUkdFEEMSIAocSU5URVJOQUxfVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhwKGElOVEVSTkFMX1ZFUkJfQlVMS19DSFVOSxBIEiMKH0lOVEVSTkFMX1ZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIXChNJTlRFUk5BTF9WRVJCX0FVRElUEFASGwoXSU5URVJOQUxfVkVSQl9LRVlTX1VTRUQQURIdChlJTlRFUk5BTF9WRVJCX0FVVEhfU0VDUkVUEFISHQoZSU5URVJOQUxfVkVSQl9FTkRfU0VTU0lPThBTEhwKGElOVEVSTkFMX1ZFUkJfU0VUX01FTUJFUhBUEh8KG0lOVEVSTkFMX1ZFUkJfUkVNT1ZFX01FTUJFUhBVEiEKHUlOVEVSTkFMX1ZFUkJfUExBQ0VfTkFNRVNQQUNFEFYSIQodSU5URVJOQUxfVkVSQl9TRVJWRVJfU0VUVElOR1MQWRIeChpJTlRFUk5BTF9WRVJCX1BVVF9ET0NVTUVOVBBaEh4KGklOVEVSTkFMX1ZFUkJfRVJBU0VfUVVPVEVTEHYSHwobSU5URVJOQUxfVkVSQl9DT05USU5VRV9DQUxMEHdCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -248,6 +248,41 @@ export const LeadershipCommandSchema: GenMessage<LeadershipCommand> = /*@__PURE_
   messageDesc(file_corvo_internal_v1_log, 4);
 
 /**
+ * Continues a call whose parent was retried after the child had finished. The leader attaches the child's record.
+ *
+ * @generated from message corvo.internal.v1.ContinueCallCommand
+ */
+export type ContinueCallCommand = Message<"corvo.internal.v1.ContinueCallCommand"> & {
+  /**
+   * The child's ID.
+   *
+   * @generated from field: string job_id = 1;
+   */
+  jobId: string;
+
+  /**
+   * The parent's ID.
+   *
+   * @generated from field: string parent_id = 2;
+   */
+  parentId: string;
+
+  /**
+   * The name of the parent's step.
+   *
+   * @generated from field: string step = 3;
+   */
+  step: string;
+};
+
+/**
+ * Describes the message corvo.internal.v1.ContinueCallCommand.
+ * Use `create(ContinueCallCommandSchema)` to create a new message.
+ */
+export const ContinueCallCommandSchema: GenMessage<ContinueCallCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 5);
+
+/**
  * State hash of the leader. A replica with another hash stops.
  *
  * @generated from message corvo.internal.v1.StateHashCommand
@@ -280,7 +315,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 5);
+  messageDesc(file_corvo_internal_v1_log, 6);
 
 /**
  * Deletes finished jobs. It deletes whole cohorts, so a job stays until the newest job of its cohort is old enough.
@@ -330,7 +365,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
+  messageDesc(file_corvo_internal_v1_log, 7);
 
 /**
  * Removes the texts that events, webhook deliveries and audit records quote from jobs that no longer exist.
@@ -365,7 +400,7 @@ export type EraseQuotesCommand = Message<"corvo.internal.v1.EraseQuotesCommand">
  * Use `create(EraseQuotesCommandSchema)` to create a new message.
  */
 export const EraseQuotesCommandSchema: GenMessage<EraseQuotesCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * The leader's retention flags.
@@ -414,7 +449,7 @@ export type ServerRetention = Message<"corvo.internal.v1.ServerRetention"> & {
  * Use `create(ServerRetentionSchema)` to create a new message.
  */
 export const ServerRetentionSchema: GenMessage<ServerRetention> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * The finished jobs that a PurgeCommand has deleted.
@@ -449,7 +484,7 @@ export type PurgeResult = Message<"corvo.internal.v1.PurgeResult"> & {
  * Use `create(PurgeResultSchema)` to create a new message.
  */
 export const PurgeResultSchema: GenMessage<PurgeResult> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -470,7 +505,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * One slot.
@@ -491,7 +526,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -554,7 +589,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -599,7 +634,8 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
   others: FinishedJobFact[];
 
   /**
-   * The values that the request copies from its job, which need not have finished. Only ReplayJob has them.
+   * The values that the request copies from its job, which need not have finished. Only ReplayJob and
+   * ContinueCallCommand have them.
    *
    * @generated from field: repeated corvo.internal.v1.AttachedValue values = 6;
    */
@@ -611,7 +647,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 13);
+  messageDesc(file_corvo_internal_v1_log, 14);
 
 /**
  * A large payload or checkpoint that the leader has read from the archive.
@@ -639,7 +675,7 @@ export type AttachedValue = Message<"corvo.internal.v1.AttachedValue"> & {
  * Use `create(AttachedValueSchema)` to create a new message.
  */
 export const AttachedValueSchema: GenMessage<AttachedValue> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 14);
+  messageDesc(file_corvo_internal_v1_log, 15);
 
 /**
  * What the archive contains about a job.
@@ -695,7 +731,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 15);
+  messageDesc(file_corvo_internal_v1_log, 16);
 
 /**
  * The commands that the server creates itself. All other commands are public requests, and their verbs are declared by
@@ -843,6 +879,13 @@ export enum InternalVerb {
    * @generated from enum value: INTERNAL_VERB_ERASE_QUOTES = 118;
    */
   ERASE_QUOTES = 118,
+
+  /**
+   * The body is a ContinueCallCommand.
+   *
+   * @generated from enum value: INTERNAL_VERB_CONTINUE_CALL = 119;
+   */
+  CONTINUE_CALL = 119,
 }
 
 /**

@@ -1,0 +1,214 @@
+// A call has one child for life. A retry of the parent reopens the call, which is dormant if its child has finished. Once
+// the parent has a lease again, the leader logs a `ContinueCallCommand` for each dormant call, with the child's record from
+// the archive. A retry of the child itself reopens the call too, and is rejected if the parent could not use its outcome.
+
+import { ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { ContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_pb.js";
+import type { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { formatJobId, isRefusal, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { type AttachedValue, staleLookup } from "../../core/command.js";
+import { enter, leave } from "../../core/lists.js";
+import { copyBytes, readValue, ValueUnreadable } from "../../core/read-values.js";
+import { findJob, isVisible, liveJobRow, tenantOfJob } from "../../core/resolve.js";
+import type { State } from "../../core/state.js";
+import { encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
+import { EventType } from "../../core/tables/event-types.js";
+import { JobState } from "../../core/tables/job-table.js";
+import type { Queue } from "../../core/tables/queues.js";
+import { isReference } from "../../core/tables/value-reference.js";
+import { serverTenant, type Tenant, tenantOf } from "../../core/tenant.js";
+import { markStartedWorkflow } from "../../lifecycle/clear.js";
+import { dueOf, expiryOf } from "../../lifecycle/enqueue.js";
+import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jobs.js";
+import { isHeldForReview } from "../../lifecycle/holds.js";
+import { findTargetJob } from "../../lifecycle/job-commands.js";
+import { suspendedFlag } from "../../lifecycle/suspension.js";
+import { failed, outcomeOfChild } from "./calls.js";
+import { finishStep, isAwaited } from "./finish.js";
+import { changeStep, findStep, nameOf, readStep, workOfRow } from "./records.js";
+import {
+  continuationTable,
+  endDormancy,
+  findJournal,
+  findRun,
+  type Run,
+  type Step,
+  startEpoch,
+  stepsOf,
+} from "./tables.js";
+
+const request = new EnqueueRequestReader();
+const document = new JobDocumentReader();
+
+export function hasChild(r: StepRecordReader): boolean {
+  return r.kind === StepKind.CALL && r.childJobIdEnd > r.childJobIdStart;
+}
+
+export function childIdOf(call: Step): string {
+  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
+  return textOf(buf, childJobIdStart, childJobIdEnd);
+}
+
+/** Makes a failed or cancelled call wait for its child again. */
+export function reopenCall(run: Run, call: Step): void {
+  const { s, row, journal } = run;
+  changeStep(run, call, {
+    state: StepState.OPEN,
+    error: "",
+    errorReason: "",
+    finishedVersion: 0,
+    finishedAt: undefined,
+  });
+  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
+  call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;
+  call.childSeq = s.foundSeq;
+  if (call.isDormant) journal.dormant++;
+}
+
+/** Asks the leader to continue the dormant calls of a job that has just been leased. */
+export function requestContinuation(s: State, row: number): void {
+  const journal = findJournal(s, row);
+  const seq = s.jobs.seq(row);
+  if (journal?.dormant) continuationTable.findOrAdd(s, journal.namespace, numericKey(seq)).seq = seq;
+}
+
+export type DormantCall = Omit<ContinueCallCommand, "$typeName">;
+
+/** Returns up to `max` calls for the leader to continue, except for those of the parents with these IDs. */
+export function callsToContinue(s: State, _tenant: Tenant, max: number, without: ReadonlySet<string>): DormantCall[] {
+  const found: DormantCall[] = [];
+  for (const { seq } of continuationTable.rows(s)) {
+    const row = liveJobRow(s, seq);
+    const parentId = s.jobId(row);
+    if (!isVisible(s, row) || without.has(parentId)) continue;
+    for (const call of stepsOf(s, findJournal(s, row)))
+      if (call.isDormant && found.push({ jobId: childIdOf(call), parentId, step: nameOf(readStep(call)) }) >= max)
+        return found;
+  }
+  return found;
+}
+
+/** Returns the result of a completed child if it is a value, which the leader must then attach to its command. */
+export function valuesToContinue(s: State, _tenant: Tenant, record: Uint8Array): AttachedValue[] | ValueUnreadable {
+  const job = new ArchivedJobReader().read(record);
+  const result = resultOf(job);
+  if (job.state !== JobState.completed || !isReference(result)) return [];
+  const content = readValue(s, job, "result", result);
+  return content instanceof ValueUnreadable ? content : [{ reference: copyBytes(result), content: copyBytes(content) }];
+}
+
+function resultOf({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8Array {
+  const { resultJsonStart, resultJsonEnd } = document.read(buf, documentStart, documentEnd);
+  return buf.subarray(resultJsonStart, resultJsonEnd);
+}
+
+/** Gives a dormant call its child's result, or runs the child again. The leader tries again after an error. */
+export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCommand): Refusal | undefined {
+  const id = encodeUtf8(parentId);
+  const parent = findJob(s, id, 0, id.length, serverTenant);
+  const run = parent < 0 ? undefined : findRun(s, parent);
+  const call = findStep(run, step);
+  if (run === undefined || !call?.isDormant || childIdOf(call) !== jobId) return undefined;
+  s.tenant = tenantOfJob(s, parent);
+  const child = findTargetJob(s, s.command);
+  if (isRefusal(child)) return child;
+  const remedy = `To start a new child, retry the job from the step ${quoted(step)}.`;
+  if (child.state === 0) finishStep(run, call, failed("CHILD_DELETED", `The child job no longer exists. ${remedy}`));
+  else if (child.state === JobState.completed) {
+    const result = s.command.resolve(resultOf(archivedJob));
+    if (result === undefined) return staleLookup;
+    finishStep(run, call, outcomeOfChild(run, JobState.completed, result));
+  } else {
+    const refusal = revivalRefusal(s, "retried");
+    if (refusal === staleLookup || refusal?.reason === "MEMORY_FULL") return refusal;
+    if (refusal === undefined) keepDelay(s, revive(s, s.command, EventType.retried));
+    else finishStep(run, call, failed("CHILD_DEAD", `The child job cannot continue. ${remedy} ${refusal.message}`));
+  }
+  return undefined;
+}
+
+/** Lets a child that was cancelled before its time wait for that time again. */
+function keepDelay(s: State, row: number): void {
+  const { jobs } = s;
+  const r = s.readRequest(row, request);
+  const dueMs = dueOf(r, jobs.createdMs(row));
+  if (jobs.startedMs(row) !== 0 || dueMs <= s.logTimeMs) return;
+  const state = jobs.state(row);
+  const expireMs = expiryOf(r, dueMs);
+  const queue = leave(s, row);
+  jobs.setDueMs(row, dueMs);
+  jobs.setExpireMs(row, expireMs);
+  enter(s, row, queue, state === JobState.held ? state : JobState.scheduled);
+}
+
+/** The step that has enqueued a finished job. `run` is set while the parent is unfinished, and `call` while it has that step. */
+interface Origin {
+  parentId: string;
+  name: string;
+  isDetached: boolean;
+  run?: Run;
+  call?: Step;
+}
+
+function originOf(s: State, job: ArchivedJobReader, queue: Queue): Origin | undefined {
+  const { buf } = job;
+  const { parentStepStart, parentStepEnd, detached } = document.read(buf, job.documentStart, job.documentEnd);
+  if (parentStepEnd === parentStepStart) return undefined;
+  const name = textOf(buf, parentStepStart, parentStepEnd);
+  const { parentIdStart, parentIdEnd } = request.read(buf, job.requestStart, job.requestEnd);
+  const parent = findJob(s, buf, parentIdStart, parentIdEnd, tenantOf(queue.namespace));
+  const run = parent < 0 ? undefined : findRun(s, parent);
+  const step = findStep(run, name);
+  const call = step && childIdOf(step) === formatJobId(job.createdMs, job.seq) ? step : undefined;
+  return { parentId: textOf(buf, parentIdStart, parentIdEnd), name, isDetached: detached !== 0, run, call };
+}
+
+/**
+ * Reports whether a parent can take another outcome of a failed call. It must be suspended, because all that it has done is
+ * then recorded, and none of that may have come after the failure.
+ */
+function canReopen({ s, row, journal }: Run, call: Step): boolean {
+  if (readStep(call).state !== StepState.FAILED || !s.jobs.hasFlag(row, suspendedFlag)) return false;
+  const name = nameOf(readStep(call));
+  const later = stepsOf(s, journal, call.version);
+  s.work.archivedBytes += later.length * workOfRow;
+  return !later.some((step) => {
+    const { buf, afterVersion, trigger, triggerNameStart, triggerNameEnd } = readStep(step);
+    const isRace = trigger === WaitTrigger.STEP && textOf(buf, triggerNameStart, triggerNameEnd) === name;
+    return isRace || afterVersion >= call.version;
+  });
+}
+
+/** Returns why a finished child cannot be retried by itself. A detached child is as free as any other job. */
+export function childRetryRefusal(s: State, job: ArchivedJobReader, queue: Queue): Refusal | undefined {
+  const origin = s.command.verb === Verb.CONTINUE_CALL ? undefined : originOf(s, job, queue);
+  if (origin === undefined || origin.isDetached) return undefined;
+  const { parentId, name, run, call } = origin;
+  const because = (problem: string): Refusal => {
+    const id = formatJobId(job.createdMs, job.seq);
+    return refuse("WRONG_STATE", `Job "${id}" belongs to step ${quoted(name)} of job "${parentId}", ${problem}`);
+  };
+  if (job.state === JobState.completed)
+    return because("and has completed. To repeat its work, retry that job from that step.");
+  if (run === undefined) return because("which has finished. Retry that job instead, which continues this one.");
+  if (call === undefined) return because("which no longer needs it. Only a new child can do its work.");
+  if (isHeldForReview(s, run.row)) return because("which is held. Approve or reject that job first.");
+  if (call.isOpen || canReopen(run, call)) return undefined;
+  return because("which has already been given its failure. If that job fails too, retry that job instead.");
+}
+
+/** Makes the parent wait for a child that runs again, if it still can. */
+export function reattachChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
+  const { run, call } = originOf(s, job, queue) ?? {};
+  if (run === undefined || call === undefined) return;
+  if (!call.isOpen) {
+    if (!canReopen(run, call)) return;
+    reopenCall(run, call);
+    if (isAwaited(run, call)) run.journal.needed++;
+    startEpoch(s, run.journal); // Workers may have cached the failure.
+  }
+  endDormancy(run, call);
+  markStartedWorkflow(s, row);
+}

@@ -1,0 +1,49 @@
+// Decides when a retry or a revision needs a reviewer's consent. An approval covers its work only once, and a new child
+// must not take the place of one that a person has stopped. A call that continues its child repeats nothing.
+
+import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
+import { StepRecordReader } from "@corvo/gen/corvo/v1/step_fast.js";
+import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { readDocument } from "../../core/document.js";
+import type { State } from "../../core/state.js";
+import { ancestorsOf, hasUnrecordedChildren, rowOfAncestor, totalsOf } from "../../lifecycle/ancestors.js";
+import type { NewHold } from "../../lifecycle/holds.js";
+import { readStep } from "./records.js";
+import { findJournal, stepsOf } from "./tables.js";
+
+const record = new StepRecordReader();
+
+const isCall = (bytes: Uint8Array): boolean => record.read(bytes).kind === StepKind.CALL;
+
+const replacesChild: NewHold = {
+  kind: HoldKind.REPETITION,
+  reason: "the job may replace a child job that was held, rejected or moved",
+};
+
+/** Returns the hold, if any, for a job that a reviewer has revised. `removed` has the records that the job has lost. */
+export function holdForRevision(s: State, row: number, removed: Uint8Array[]): NewHold | undefined {
+  return totalsOf(s, row)?.hasIntervention && removed.some(isCall) ? replacesChild : undefined;
+}
+
+/** Returns the hold, if any, for a job that runs again after it has finished or failed for good. */
+export function holdForRetry(s: State, row: number, removed: Uint8Array[], hasCompleted: boolean): NewHold | undefined {
+  if (totalsOf(s, row)?.hasIntervention && (s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall)))
+    return replacesChild;
+  const repeatsWork = hasCompleted || removed.some((bytes) => isCall(bytes) || record.state === StepState.COMPLETED);
+  if (!repeatsWork || !keepsApproval(s, row)) return undefined;
+  return { kind: HoldKind.REPETITION, reason: "the job may repeat work without asking for approval again" };
+}
+
+/** Reports whether a job may act on an approval that it, a descendant or another job of its family has got before. */
+function keepsApproval(s: State, row: number): boolean {
+  const inDescendant = totalsOf(s, row)?.hasApproval ?? false;
+  const { checkpointJsonStart, checkpointJsonEnd, approvals } = readDocument(s, row);
+  // A checkpoint can remember an answer whose step is gone.
+  if (checkpointJsonEnd > checkpointJsonStart && (inDescendant || approvals > 0)) return true;
+  const steps = stepsOf(s, findJournal(s, row));
+  if (steps.some((step) => readStep(step).approved || (step.kind === StepKind.CALL && inDescendant))) return true;
+  return ancestorsOf(s, row).some((totals) => {
+    const ancestor = rowOfAncestor(s, totals);
+    return totals.hasApproval || (ancestor === -1 ? totals.hadOwnApproval : readDocument(s, ancestor).approvals > 0);
+  });
+}

@@ -1,0 +1,155 @@
+// What a job's descendants have done. Each descendant names its ancestors in its lineage, and each ancestor has a row of
+// totals. The row outlives the ancestor, so that finishing a job does not free its descendants from its limits.
+//
+// A row is purged when the ancestor and all its descendants have been finished for the server's retention. If one of them
+// is retried after that, the row comes back as unknown, and whoever reads it must assume the worst.
+
+import { create } from "@bufbuild/protobuf";
+import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { readDocument, updateFacts } from "../core/document.js";
+import { jobFlag, perCommand } from "../core/feature.js";
+import { nanosOf } from "../core/money.js";
+import { liveJobRow } from "../core/resolve.js";
+import type { State } from "../core/state.js";
+import { defineTable, type RowIn } from "../core/table.js";
+import { decode, numericKey } from "../core/tables/bytes.js";
+
+/** Marks the jobs that have a row of totals. */
+export const hasDescendants = jobFlag(19);
+/** Marks the jobs that have a lineage. */
+export const hasAncestors = jobFlag(20);
+/** The job has added a child without a call step, so it adds that child again whenever it runs again. */
+export const hasUnrecordedChildren = jobFlag(21);
+
+/**
+ * The key is the ancestor's sequence number. Amounts are in billionths of a dollar.
+ *
+ * - `unfinished` counts the descendants that are in memory, and `lastEndedMs` is when one of them or the ancestor last left it.
+ * - `costNanos`, `agentCostNanos`, `maxCostNanos`, `hadOwnApproval` and the value describe the ancestor when it finished.
+ * - `hasApproval` says that a descendant's question was approved.
+ * - `hasIntervention` says that a descendant was moved, or had a hold that needs a decision.
+ */
+export const totalsTable = defineTable({
+  kind: 55,
+  owner: "namespace",
+  value: CoveringBudgetsSchema,
+  numbers: ["seq", "unfinished", "lastEndedMs", "descendantNanos", "costNanos", "agentCostNanos", "maxCostNanos"],
+  flags: ["isUnknown", "hadOwnApproval", "hasApproval", "hasIntervention"],
+});
+export type Totals = RowIn<typeof totalsTable>;
+
+const request = new EnqueueRequestReader();
+const agent = new AgentConfigReader();
+const noLineage = create(LineageSchema);
+
+/** A lineage never changes, so it is decoded only once for all the steps of a command. */
+const lineages = perCommand(() => new Map<number, Lineage>());
+
+export function lineageOf(s: State, row: number): Lineage {
+  let lineage = lineages(s).get(s.jobs.seq(row));
+  if (lineage !== undefined) return lineage;
+  const { buf, lineageStart, lineageEnd } = readDocument(s, row);
+  if (lineageEnd === lineageStart) return noLineage;
+  lineage = decode(LineageSchema, buf.subarray(lineageStart, lineageEnd));
+  lineages(s).set(s.jobs.seq(row), lineage);
+  return lineage;
+}
+
+/** Gives a new job its encoded lineage. */
+export function setLineage(s: State, row: number, lineage: Uint8Array): void {
+  updateFacts(s, row, { lineage });
+  s.jobs.setFlag(row, hasAncestors);
+  joinFamily(s, row);
+}
+
+/** Counts a job in the totals of its ancestors, and makes sure that those and its own totals exist. */
+export function joinFamily(s: State, row: number): void {
+  const { namespace } = s.queueOfJob(row);
+  if (s.jobs.hasFlag(row, hasDescendants)) findOrAddTotals(s, namespace, s.jobs.seq(row));
+  for (const seq of lineageOf(s, row).ancestors) findOrAddTotals(s, namespace, seq).unfinished++;
+}
+
+export function leaveFamily(s: State, row: number): void {
+  const own = totalsOf(s, row);
+  if (own !== undefined) own.lastEndedMs = s.logTimeMs;
+  for (const totals of ancestorsOf(s, row)) {
+    totals.unfinished--;
+    totals.lastEndedMs = s.logTimeMs;
+  }
+}
+
+function findOrAddTotals(s: State, namespace: number, seq: number): Totals {
+  const known = totalsTable.find(s, namespace, numericKey(seq));
+  if (known !== undefined) return known;
+  const totals = Object.assign(totalsTable.add(s, namespace, numericKey(seq)), { seq });
+  const row = rowOfAncestor(s, totals);
+  if (row !== -1 && !s.jobs.hasFlag(row, hasDescendants)) s.jobs.setFlag(row, hasDescendants);
+  else totals.isUnknown = totals.hasApproval = totals.hasIntervention = true;
+  return totals;
+}
+
+/** Returns the totals of a job's own descendants, if it has any. */
+export function totalsOf(s: State, row: number): Totals | undefined {
+  if (!s.jobs.hasFlag(row, hasDescendants)) return undefined;
+  return totalsTable.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
+}
+
+/** Returns the totals of a job's ancestors, finished or not, outermost first. */
+export function ancestorsOf(s: State, row: number): Totals[] {
+  if (!s.jobs.hasFlag(row, hasAncestors)) return [];
+  const { namespace } = s.queueOfJob(row);
+  return lineageOf(s, row).ancestors.flatMap((seq) => totalsTable.find(s, namespace, numericKey(seq)) ?? []);
+}
+
+/** Returns the row of an ancestor, or -1 if it has finished or has left the namespace. */
+export function rowOfAncestor(s: State, { seq, namespace }: Totals): number {
+  const row = liveJobRow(s, seq);
+  return row !== -1 && s.queueOfJob(row).namespace === namespace ? row : -1;
+}
+
+/** Records that a job was held for a decision or moved, which a replacement of the job would escape. */
+export function noteIntervention(s: State, row: number): void {
+  for (const totals of ancestorsOf(s, row)) totals.hasIntervention = true;
+}
+
+/** Returns the lowest `max_cost_usd` of a job and its ancestors in billionths of a dollar, or 0 if there is none. */
+export function maxCostOf(s: State, row: number): number {
+  const { buf, agentStart, agentEnd } = s.readRequest(row, request);
+  const own = nanosOf(agent.read(buf, agentStart, agentEnd).maxCostUsd);
+  const inherited = lineageOf(s, row).maxCostNanos;
+  return Math.min(own, inherited) || own || inherited;
+}
+
+/** A job whose limits apply to it and its descendants together. Amounts are in billionths of a dollar. */
+export interface Payer {
+  readonly seq: number;
+  /** It is -1 for an ancestor that has finished. */
+  readonly row: number;
+  readonly totals: Totals | undefined;
+  /** What counts towards per-job budgets. */
+  readonly cost: number;
+  /** What counts towards `maxCost`. */
+  readonly agentCost: number;
+  /** It is 0 if there is no limit. */
+  readonly maxCost: number;
+}
+
+/** Returns a job and then its ancestors, each with its cost so far. */
+export function payersOf(s: State, row: number): Payer[] {
+  const ancestors = ancestorsOf(s, row).map((totals) => payerOf(s, rowOfAncestor(s, totals), totals));
+  return [payerOf(s, row, totalsOf(s, row)), ...ancestors];
+}
+
+function payerOf(s: State, row: number, totals: Totals | undefined): Payer {
+  const { costNanos, agentCostNanos } = row === -1 ? totals! : readDocument(s, row);
+  const ofDescendants = totals?.descendantNanos ?? 0;
+  return {
+    seq: totals?.seq ?? s.jobs.seq(row),
+    row,
+    totals,
+    cost: costNanos + ofDescendants,
+    agentCost: agentCostNanos + ofDescendants,
+    maxCost: row === -1 ? totals!.maxCostNanos : maxCostOf(s, row),
+  };
+}

@@ -1,0 +1,60 @@
+// Continues the children of retried jobs, which the engine cannot do by itself because they are in the archive.
+
+import type { Engine } from "@corvo/engine";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeContinueCallCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { type Clock, Verb } from "@corvo/protocol";
+import type { Command, Reply } from "./commands.js";
+import { internalCommand } from "./internal-commands.js";
+
+/** The most commands in flight, so that a wide workflow leaves room for the requests of clients. */
+const batchMax = 64;
+/** How long a parent's calls are skipped after one of them was rejected, for example because memory is full. */
+const backoffMs = 1000;
+
+/**
+ * Proposes a command for each dormant call on the leader. A lost or repeated command does no harm, because the engine
+ * lists a call until it has been continued, and ignores the command after that.
+ */
+export class CallContinuer {
+  private inFlight = 0;
+  private readonly skipped = new Set<string>();
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly clock: Clock,
+    private readonly isServing: () => boolean,
+    private readonly submit: (command: Command, reply: Reply) => void,
+  ) {}
+
+  /** Call this after entries were applied, and when the node becomes the leader. It is cheap if there is nothing to do. */
+  propose(): void {
+    if (this.inFlight > 0 || !this.engine.hasCallsToContinue || !this.isServing()) return;
+    const calls = this.engine.callsToContinue(batchMax, this.skipped);
+    this.inFlight = calls.length;
+    for (const call of calls) {
+      const w = new Writer(256);
+      encodeContinueCallCommand(w, call);
+      this.submit(internalCommand(Verb.CONTINUE_CALL, w.copy()), {
+        respond: () => this.finished(),
+        reject: () => {
+          this.skip(call.parentId);
+          this.finished();
+        },
+      });
+    }
+  }
+
+  private finished(): void {
+    if (--this.inFlight === 0) this.clock.soon(() => this.propose());
+  }
+
+  private skip(parentId: string): void {
+    if (this.skipped.size === 0)
+      this.clock.after(backoffMs, () => {
+        this.skipped.clear();
+        this.propose();
+      });
+    this.skipped.add(parentId);
+  }
+}
