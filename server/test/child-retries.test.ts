@@ -1,0 +1,101 @@
+// Retrying workflows with children on a real replica, whose leader continues the calls, and with the keys of an application.
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "./harness.js";
+import type { Rest } from "./rest.js";
+
+let server: TestServer;
+let admin: Rest;
+let app: Rest;
+let worker: Rest;
+
+beforeAll(async () => {
+  server = await serve({ "admin-password": "open sesame" });
+  admin = server.rest.with({ "x-api-key": "open sesame" });
+  const withRole = async (role: string) =>
+    server.rest.with({ "x-api-key": (await admin.post("auth/keys", { name: role, role })).json.api_key });
+  [app, worker] = [await withRole("app"), await withRole("worker")];
+});
+
+const call = (name: string, queue: string, detached = false) => ({ name, call: { job: { queue }, detached } });
+
+/** Fetches a job, records these steps, and returns the job's ID. It waits for a child that the leader is continuing. */
+async function run(queue: string, ...steps: object[]): Promise<string> {
+  const { job_id, fence } = await worker.take(queue);
+  const { json } = await worker.post("steps", { updates: [{ job_id, fence, steps }] });
+  expect(json.results[0].error).toBeUndefined();
+  return job_id;
+}
+
+const stepsOf = async (id: string) => (await admin.get(`jobs/${id}/steps`)).json.steps;
+
+it("continues every level of a workflow, and recommends retrying only its root", async () => {
+  await app.add("order");
+  const root = await run("order", call("pay", "pay"));
+  const middle = await run("pay", { name: "charge", run: { result: 5 } }, call("ship", "ship"));
+  const leaf = await run("ship");
+  for (const id of [leaf, middle, root]) await worker.post(`fail/${id}`, { error: "no stock", final: true });
+
+  for (const id of [leaf, middle, root])
+    expect((await app.get(`jobs/${id}/explain`)).json.reasons[0].remedy).toBe(`corvo retry ${root}`);
+  expect((await app.post(`jobs/${middle}/retry`)).json.error).toContain(`job "${root}", which has finished`);
+  expect((await app.get(`jobs/${root}/retry-preview`)).json.repeated_steps).toMatchObject([{ new_key: false }]);
+  const fromStart = await app.get(`jobs/${root}/retry-preview?from_start=true`);
+  expect(fromStart.json.repeated_steps).toMatchObject([{ new_key: true }]);
+
+  await admin.post("jobs/bulk", { action: "retry", job_ids: [leaf, middle, root] });
+  expect([await run("order"), await run("pay"), await run("ship")]).toEqual([root, middle, leaf]);
+  expect(await stepsOf(middle)).toMatchObject([{ name: "charge", result: 5 }, { child_job_id: leaf }]);
+});
+
+it("continues more children than fit into one round of the leader", async () => {
+  await app.add("wide");
+  const parent = await run("wide", ...Array.from({ length: 150 }, (_, i) => call(`part/${i}`, "part")));
+  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/retry`);
+  await run("wide");
+  const children = new Set<string>();
+  while (children.size < 150) children.add((await worker.take("part")).job_id);
+  expect(children).toEqual(new Set((await stepsOf(parent)).map((step: { child_job_id: string }) => step.child_job_id)));
+});
+
+it("gives a parent the large result of a detached child that has completed in the meantime", async () => {
+  await app.add("report");
+  const parent = await run("report", call("render", "render", true), call("mail", "mail"));
+  await app.post(`jobs/${parent}/cancel`);
+  const result = "x".repeat(5000);
+  await worker.post(`ack/${await run("render")}`, { result });
+  await app.post(`jobs/${parent}/retry`);
+  await run("report");
+  await run("mail");
+  await server.idle();
+  expect((await stepsOf(parent)).find(({ name }: { name: string }) => name === "render")).toMatchObject({ result });
+});
+
+it("does not let an application replace a rejected child that has outlived its parent", async () => {
+  await app.add("claim");
+  const parent = await run("claim", call("refund", "refund", true), call("notify", "notify"));
+  await app.post(`jobs/${parent}/cancel`);
+  const child = await run("refund");
+  await admin.post(`jobs/${child}/hold`);
+  await admin.post(`jobs/${child}/reject`);
+
+  await app.post(`jobs/${parent}/retry`);
+  await run("claim");
+  await run("notify");
+  await server.idle();
+  expect(await admin.job(child)).toMatchObject({ state: "held", holds: [{ kind: "rejected" }] });
+  await app.post(`jobs/${parent}/cancel`);
+  await app.post(`jobs/${parent}/retry`, { from_start: true });
+  expect(await admin.job(parent)).toMatchObject({ state: "held", holds: [{ kind: "repetition" }] });
+});
+
+it("does not let an application exceed a parent's maximum cost by cancelling it", async () => {
+  await app.add("agent", { agent: { max_cost_usd: 5 } });
+  const parent = await run("agent", call("a", "tool"), call("b", "free", true), call("c", "free", true));
+  await app.post(`jobs/${parent}/cancel`);
+  const { child_job_id } = (await stepsOf(parent)).find(({ name }: { name: string }) => name === "a");
+  expect((await app.post(`jobs/${child_job_id}/retry`)).json.reason).toBe("WRONG_STATE");
+  await run("free", { name: "llm", reserve_usd: 5 }, { name: "llm", run: { usage: { cost_usd: 5 } } });
+  const second = await run("free", { name: "llm", reserve_usd: 5 });
+  expect(await admin.job(second)).toMatchObject({ holds: [{ kind: "reservation" }] });
+});
