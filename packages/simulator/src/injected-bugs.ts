@@ -283,6 +283,16 @@ export const plantedInSteps: Record<string, InjectedBug> = {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
+  "a retry that replaces a child": foundBy(1, ({ state }, command, run) => {
+    const outcome = run(command);
+    for (const job of state.jobs.values()) job.steps = job.steps.filter(({ dormant }) => !dormant);
+    return outcome;
+  }),
+  "a limit that ends with its ancestor": foundBy(1, ({ state }, command, run) => {
+    for (const { final } of state.totals.values())
+      if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
+    return run(command);
+  }),
   "a reservation that outlives an expired lease": foundBy(3, ({ state }, command, run) => {
     const steps = command.verb === "tick" ? state.unfinished().flatMap((job) => job.steps) : [];
     const amounts = steps.map(({ reservedNanos }) => reservedNanos);

@@ -132,6 +132,13 @@ export class Invariants {
         if (outcome.kind !== "stepsWritten") break;
         for (const [i, { state }] of outcome.results.entries()) if (state) this.#wroteSteps(command.updates[i], state);
         break;
+      case "continueCall": {
+        // The response does not say whether the child runs again. If it does, it still needs any decision that it needed.
+        const child = this.#job(command.jobId);
+        child.maybe ||= child.active;
+        if (!child.completed) Object.assign(child, { anew: true, active: false, done: false, dueMs: 0, heldDueMs: 0 });
+        break;
+      }
       case "signal":
         break;
       case "reject":
@@ -347,7 +354,7 @@ export class Invariants {
         heldDueMs: 0,
         dueMs: state === "held" ? Infinity : 0,
       });
-    Object.assign(job, { active: false, done: true });
+    Object.assign(job, { active: false, done: true, completed: true });
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
     else if (job.key && this.#held.get(job.key)?.jobId === jobId)
@@ -382,6 +389,7 @@ export class Invariants {
       const job = this.#job(command.jobId);
       if (command.verb === "retry" || command.verb === "requeue") {
         this.#workflows.again(command.jobId);
+        job.completed = false;
         if (job.key) this.#held.set(job.key, { jobId: command.jobId });
       }
       if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")

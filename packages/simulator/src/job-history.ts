@@ -33,6 +33,8 @@ export interface JobHistory {
   active: boolean;
   /** Whether the job has finished and was not retried. */
   done: boolean;
+  /** Whether it has finished by completing, after which only a retry of the job itself may run it again. */
+  completed?: boolean;
   leaseMs: number;
   /** When the lease expires, in serving time. */
   leaseEndsMs: number;

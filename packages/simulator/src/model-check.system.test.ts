@@ -119,6 +119,7 @@ const stepOutcomes = [
   ...["wait signal", "wait step", "wait answer", "wait timeout", "wait cancelled"],
   ...["call completed", "call cancelled", "call CHILD_DEAD", "call CHILD_CANCELLED", "call CHILD_DELETED"],
   ...["suspended and scheduled", "suspended and held", "held for a reservation", "reservation waits"],
+  "continueCall silent",
 ];
 
 test("engine and model agree on steps, signals and reservations", async () => {

@@ -5,6 +5,7 @@ import { EventCheck } from "./event-check.js";
 import { flowFacts } from "./flow-check.js";
 import { Invariants } from "./invariants.js";
 import type { AckStatus, Command, Entry, Outcome } from "./model/command.js";
+import { callsToContinue } from "./model/continuation.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
 import type { Job } from "./model/state.js";
@@ -138,7 +139,7 @@ export async function checkProgram(
         count(coverage.outcomes, `key ${key.saver ? "saving room" : stateOf(model.state, key)}`);
       for (const job of model.state.jobs.values())
         if (job.usesSteps && subject.job(job.id)) {
-          same(`steps of ${job.id} after entry ${entry.index}`, steps.read(subject, job.id), stepsRecord(job));
+          same(`steps of ${job.id} after entry ${entry.index}`, steps.read(subject, job.id, entry), stepsRecord(job));
           countStepOutcomes(job, coverage.outcomes);
         }
       compare(subject, player, entry);
@@ -217,6 +218,9 @@ function compare(subject: Subject, { model, seen }: ProgramRunner, entry: Entry)
   same(`batches ${at}`, subject.batches(), model.batches());
   same(`chains ${at}`, subject.chains(), model.chains());
   same(`children ${at}`, subject.families(), model.families());
+  const calls = [subject.callsToContinue(), callsToContinue(model.state)];
+  const [listed, dormant] = calls.map((list) => list.map(({ jobId }) => jobId).sort());
+  same(`calls to continue ${at}`, listed, dormant);
   same(`schedules ${at}`, subject.schedules(), model.schedules());
   same(`bulk tasks ${at}`, subject.bulkTasks(), model.bulkTasks());
   same(`schedules that ask for slots ${at}`, subject.scheduleQueries(), model.scheduleQueries());

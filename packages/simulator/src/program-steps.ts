@@ -34,10 +34,14 @@ const weights = {
 /** Returns a random program with durable steps. Most moves of its clock are short, so that leases last for a while. */
 export function randomStepProgram(seed: number, steps: number): Step[] {
   const rng = new Rng(seed ^ 0x57e9);
-  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3]), reserve: rng.pick([0, 2, 8]), settle: 1 };
+  const mix = { run: 3, wait: rng.pick([2, 8]), call: rng.pick([1, 3, 9]), reserve: rng.pick([0, 2, 8]), settle: 1 };
   const program = rng.oneIn(4) ? randomFlowProgram(seed, steps) : randomProgram(seed, steps, weights);
   return program.map(({ move, specs }) => {
-    const added = some(rng, 1, 2, () => ({ ...randomSpec(rng, mix), namespace: specs.at(-1)?.namespace }));
+    // A family needs many commands in a row to be cancelled, retried, leased and continued.
+    const added = some(rng, 1, mix.call > 3 ? 5 : 2, () => ({
+      ...randomSpec(rng, mix),
+      namespace: specs.at(-1)?.namespace,
+    }));
     return { move: rng.oneIn(4) ? move : { byMs: rng.pick([0, 1, 99, 100]) }, specs: [...specs, ...added] };
   });
 }
@@ -57,6 +61,8 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       revise: 1,
       retry: 3,
       ack: 3,
+      family: 2 * mix.call,
+      continueCall: mix.call,
       hold: 2,
       budget: 1,
     })
@@ -64,7 +70,7 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
     case "fetch":
       return {
         do: "fetchBatch",
-        count: 3,
+        count: Math.max(3, mix.call),
         from: { queues: [...queues], workerId: "w1", hostname: "", leaseDuration: 60 },
       };
     case "write":
@@ -112,6 +118,12 @@ function randomSpec(rng: Rng, mix: Mix): Spec {
       const from = rng.oneIn(6) ? { fromStart: true } : { fromStep: rng.oneIn(2) ? rng.pick(allNames) : "" };
       return { do: "onJob", job: job("finishedWithSteps"), command: { verb: "retry", ...from } };
     }
+    case "family": {
+      const among = rng.weighted({ parent: 3, child: 1, finishedParent: 4, finishedChild: 1 });
+      return { do: "onJob", job: job(among), command: { verb: among.startsWith("finished") ? "retry" : "cancel" } };
+    }
+    case "continueCall":
+      return { do: "continueCall", n: rng.below(12) };
     case "ack": {
       const item = { job: job("active"), fence: "right", result: rng.pick(["", "1", largeObject("child")]) } as const;
       return { do: "ack", item: { ...item, agentStatus: sometimes(["continue"]) }, keepAbsentResult: rng.oneIn(2) };

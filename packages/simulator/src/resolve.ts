@@ -4,6 +4,7 @@ import { reportSlots } from "./calendar.js";
 import { type BulkTask, nextBlock, serialOfTask } from "./model/bulk.js";
 import type { Command, LimitReport, NewJob, RequestId } from "./model/command.js";
 import { contentOf } from "./model/command.js";
+import { callsToContinue } from "./model/continuation.js";
 import type { Model } from "./model/model.js";
 import type { Job } from "./model/state.js";
 import { isOpenQuestion } from "./model/steps.js";
@@ -49,6 +50,10 @@ function isAmong(job: Job | undefined, { among }: JobSpec): boolean {
   if (job === undefined) return false;
   if (among === "agent") return job.agent !== undefined;
   if (among === "suspended") return job.suspension !== undefined;
+  if (among === "parent" || among === "finishedParent")
+    return ended(job) === (among !== "parent") && job.steps.some(({ kind }) => kind === "call");
+  if (among === "child" || among === "finishedChild")
+    return ended(job) === (among !== "child") && job.call !== undefined;
   if (among === "asking") return job.steps.some(isOpenQuestion);
   return among === "finishedWithSteps" ? ended(job) && job.steps.length > 0 : job.state === among;
 }
@@ -207,6 +212,10 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       return { verb: "putSchedule", ...spec.put, job: { ...jobOf(spec.job), requestId: undefined } };
     case "slots":
       return { verb: "scheduleSlots", slots: reportSlots(spec.how, model.scheduleQueries(), nowMs) };
+    case "continueCall": {
+      const calls = callsToContinue(model.state);
+      return calls[spec.n % calls.length] ?? { verb: "tick" };
+    }
     case "tick":
       return { verb: "tick" };
     case "leadership":

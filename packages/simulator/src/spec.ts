@@ -34,7 +34,20 @@ export type Move = { byMs: number } | { toTimerAndMs: number } | { setByMs: numb
  * is empty.
  */
 export interface JobSpec {
-  among: JobState | "agent" | "suspended" | "asking" | "finishedWithSteps" | "any" | "missing" | "forged" | "nameless";
+  among:
+    | JobState
+    | "agent"
+    | "suspended"
+    | "asking"
+    | "finishedWithSteps"
+    | "parent"
+    | "child"
+    | "finishedParent"
+    | "finishedChild"
+    | "any"
+    | "missing"
+    | "forged"
+    | "nameless";
   n: number;
 }
 export type FenceSpec = "none" | "right" | "older" | "newer";
@@ -141,6 +154,8 @@ export type Spec = { requestId?: string; namespace?: string } & (
   | { do: "bulkCancel"; of: TaskSpec }
   | { do: "command"; command: Command }
   | ScheduleSpec
+  /** The leader continues the n-th of the dormant calls. */
+  | { do: "continueCall"; n: number }
   | { do: "tick" }
   | { do: "leadership"; pauseMs: number }
   /** Repeats a command with a request ID, like a client that got no response. */

@@ -2,23 +2,31 @@
 // Comparing that copy with the model checks both the records and the cursors.
 
 import { nanos } from "./model/budgets.js";
-import type { ApiStep, StepRecord, StepsRecord } from "./model/command.js";
+import type { ApiStep, Entry, StepRecord, StepsRecord } from "./model/command.js";
 import type { Subject } from "./subject.js";
 
 export class StepReader {
   readonly #copies = new Map<string, { cursor: string; steps: Map<string, ApiStep> }>();
 
-  read(subject: Subject, jobId: string): StepsRecord {
+  read(subject: Subject, jobId: string, entry: Entry): StepsRecord {
     const { cursor, steps } = this.#copies.get(jobId) ?? { cursor: "", steps: new Map<string, ApiStep>() };
     const page = subject.steps(jobId, cursor);
+    const calls = [...steps.values()].filter(({ childJobId }) => childJobId);
     if (page.restarted) steps.clear();
     for (const step of page.steps) steps.set(step.name, step);
+    const lost = calls.find(({ name, childJobId }) => steps.get(name)?.childJobId !== childJobId);
+    if (lost && !mayRemoveCalls(entry)) throw new Error(`step ${lost.name} of ${jobId} has lost its child`);
     this.#copies.set(jobId, { cursor: page.cursor, steps });
     return {
       steps: [...steps.values()].sort((a, b) => a.createdVersion - b.createdVersion).map(predictedFields),
       unreadSignals: page.unreadSignals.map(({ name, value }) => ({ name, value })),
     };
   }
+}
+
+/** A call keeps its child unless an operator chooses the steps to repeat, or an agent starts its next iteration. */
+function mayRemoveCalls({ commands }: Entry): boolean {
+  return /"fromStep":"[^"]|"fromStart":true|"agentStatus":"[^"]/.test(JSON.stringify(commands));
 }
 
 function predictedFields({ usage, reservedUsd, ...step }: ApiStep): StepRecord {

@@ -160,7 +160,7 @@ export class Subject {
     const seq = mayNeedArchive(command.verb) ? this.#engine.needsArchive(command.body) : undefined;
     const found = seq === undefined ? undefined : this.archive.find(seq);
     const caller = { flags: command.flags, namespace: command.namespace ?? "" };
-    const values = command.verb === Verb.REPLAY ? this.#engine.reads(caller).valuesToReplay(command.body, found) : [];
+    const values = this.#engine.valuesToAttach({ ...command, ...caller }, found);
     if (values instanceof ValueUnreadable) throw values;
     if (seq === undefined && values.length === 0) return command;
     this.archived++;
@@ -208,6 +208,10 @@ export class Subject {
 
   #recordOf(id: string): Uint8Array {
     return this.archive.find(this.#engine.finishedSeq(parseJobId(id)!)!)!.bytes;
+  }
+
+  callsToContinue() {
+    return this.#engine.callsToContinue(Infinity, new Set());
   }
 
   queues(): QueueRecord[] {

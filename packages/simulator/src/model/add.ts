@@ -108,8 +108,6 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     overruled: false,
     holds: [],
     holdIds: [],
-    descendantCostNanos: 0,
-    undecidedHolds: 0,
     batchId: given.batchId ?? "",
     chainSpec: of?.spec ?? given.chain,
     chainId: of?.chain?.id ?? given.chainId ?? "",

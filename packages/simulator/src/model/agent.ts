@@ -1,9 +1,9 @@
 // Agent jobs in the model: iterations, limits, approval policies and replays.
 
-import { agentCost, maxCostOf, nanos } from "./budgets.js";
+import { payersOf } from "./ancestors.js";
+import { nanos } from "./budgets.js";
 import type { AckItem, Agent, CommandOf, IterationRecord, Outcome } from "./command.js";
 import type { Hold } from "./holds.js";
-import { withAncestors } from "./inheritance.js";
 import type { Handlers, Job, State } from "./state.js";
 
 export const agentCommands: Handlers = { setPolicy };
@@ -57,30 +57,30 @@ export function endIteration(
 function holdAfter(state: State, job: Job, item: AckItem, word: "continue" | "hold"): Omit<Hold, "id"> | undefined {
   const own = item.holdReason?.trim() ? item.holdReason : undefined;
   if (word === "hold") return { kind: "handler", reason: own ?? "" };
-  const policy = state.policies.findLast((one) => matches(job, one));
+  const policy = state.policies.findLast((one) => matches(state, job, one));
   if (policy) return { kind: "policy", reason: own ?? `approval policy matched: ${policy.name}` };
   job.iteration++;
   const { maxIterations } = job.agent ?? noLimits;
   if (maxIterations > 0 && job.iteration > maxIterations)
     return { kind: "max_iterations", reason: own ?? `max_iterations exceeded (${maxIterations})` };
-  const over = [job, ...withAncestors(state, job)].find((one) => agentCost(one) > maxCostOf(one));
+  const over = payersOf(state, job).find((one) => one.agentCostNanos > one.maxCostNanos);
   const usd = (amount: number): string => (amount / 1e9).toFixed(4);
   return (
     over && {
       kind: "max_cost",
-      reason: own ?? `max_cost_usd exceeded (${usd(agentCost(over))} > ${usd(maxCostOf(over))})`,
+      reason: own ?? `max_cost_usd exceeded (${usd(over.agentCostNanos)} > ${usd(over.maxCostNanos)})`,
     }
   );
 }
 
 /** Reports whether an approval policy applies to a job. A policy without conditions never does. */
-function matches(job: Job, policy: CommandOf<"setPolicy">): boolean {
+function matches(state: State, job: Job, policy: CommandOf<"setPolicy">): boolean {
   if (!policy.enabled) return false;
   const tags = job.tags ? (JSON.parse(job.tags) as Record<string, unknown>) : {};
   const conditions = [
     policy.queue && job.queue === policy.queue,
     policy.tagKey && tags[policy.tagKey] === policy.tagValue,
-    policy.minCostUsd !== undefined && agentCost(job) >= nanos(policy.minCostUsd),
+    policy.minCostUsd !== undefined && payersOf(state, job)[0].agentCostNanos >= nanos(policy.minCostUsd),
     policy.minIteration > 0 && job.iteration >= policy.minIteration,
   ];
   const present = [policy.queue, policy.tagKey, policy.minCostUsd !== undefined, policy.minIteration > 0];

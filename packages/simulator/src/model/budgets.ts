@@ -1,8 +1,8 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
+import { ancestorTotals, type Payer, payersOf } from "./ancestors.js";
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
 import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
-import { withAncestors } from "./inheritance.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
 import type { Step } from "./steps.js";
@@ -80,7 +80,7 @@ function isFor({ namespace }: Budget, queue: string): boolean {
   return namespace === "" || namespace === namespaceOf(queue);
 }
 
-function budgetsOf(state: State, job: Job): Budget[] {
+export function budgetsOf(state: State, job: Job): Budget[] {
   const targets = [...tagTargets(job), ...(job.lineage?.tags ?? [])];
   const queues = [job.queue, ...(job.lineage?.queues ?? [])];
   const own = state.budgets.filter((budget) => isFor(budget, job.queue));
@@ -140,8 +140,9 @@ const isOverPerJobBudget = (state: State, job: Job): boolean =>
   (perJobVerdict(state, job) ?? "alert_only") !== "alert_only";
 
 function isAncestorOverLimit(state: State, job: Job): boolean {
-  const paying = job.fence > 0 ? [] : withAncestors(state, job).filter((one) => one.descendantCostNanos > 0);
-  return paying.some((one) => agentCost(one) > maxCostOf(one) || isOverPerJobBudget(state, job));
+  const paying =
+    job.fence > 0 || !job.lineage ? [] : payersOf(state, job).filter(({ totals }) => totals?.descendantNanos);
+  return paying.some((one) => one.agentCostNanos > one.maxCostNanos || isOverPerJobBudget(state, job));
 }
 
 export function holdForBudget(state: State, job: Job, content: Omit<Hold, "id">): void {
@@ -149,21 +150,17 @@ export function holdForBudget(state: State, job: Job, content: Omit<Hold, "id">)
   hold(state, job, content);
 }
 
-export const agentCost = (job: Job): number => job.agentCostNanos + job.descendantCostNanos;
-
 export function maxCostOf({ agent, lineage }: Job): number {
   return Math.min(nanos(agent?.maxCostUsd ?? 0) || Infinity, lineage?.maxCostNanos ?? Infinity);
 }
 
-function overPerJobLimit(state: State, job: Job, amount: number): Budget[] {
-  return budgetsOf(state, job).filter(
-    ({ perJob = Infinity }) => job.costNanos + job.descendantCostNanos + amount > perJob,
-  );
+function overPerJobLimit({ budgets, costNanos }: Payer, amount: number): Budget[] {
+  return budgets.filter(({ perJob = Infinity }) => costNanos + amount > perJob);
 }
 
 /** Returns the strictest action of the per-job limits that a job or its ancestors would exceed with this amount. */
 export function perJobVerdict(state: State, job: Job, amount = 0): OnExceed | undefined {
-  return strictest(withAncestors(state, job).flatMap((one) => overPerJobLimit(state, one, amount)));
+  return strictest(payersOf(state, job).flatMap((one) => overPerJobLimit(one, amount)));
 }
 
 export function isReport(usage: UsageReport | undefined): usage is UsageReport {
@@ -192,7 +189,7 @@ export function charge(state: State, job: Job, usage: UsageReport, byAck: boolea
     budget.day = today(state);
   }
   job.costNanos += cost;
-  for (const ancestor of withAncestors(state, job).slice(0, -1)) ancestor.descendantCostNanos += cost;
+  for (const totals of ancestorTotals(state, job)) totals.descendantNanos += cost;
   if (cost > 0 && !wasReserved) job.reservesFirst = false;
 }
 
@@ -255,11 +252,15 @@ export function exceededBy(state: State, job: Job, amount: number, withReserved 
     const reserved = withReserved ? Math.min(reservedBy(neighbours), reservedIn(state, budget)) : 0;
     if (reserved + amount > share) limits.push(limitOf("share", budget));
   }
-  for (const one of withAncestors(state, job)) {
+  for (const payer of payersOf(state, job)) {
+    const { job: one, totals } = payer;
     const family = state.unfinished().filter((other) => other === one || other.lineage?.ancestors.includes(one));
-    const added = amount + (withReserved ? reservedBy(family) : 0);
-    limits.push(...overPerJobLimit(state, one, added).map((budget) => limitOf(one.id, budget)));
-    if (agentCost(one) + added > maxCostOf(one)) limits.push({ name: one.id, action: "hold" });
+    const added = totals?.isUnknown ? Infinity : amount + (withReserved ? reservedBy(family) : 0);
+    // If a finished ancestor's limits are unknown, the job's own stand in for them.
+    if (totals?.isUnknown && totals.final)
+      Object.assign(payer, { budgets: budgetsOf(state, job), maxCostNanos: job.lineage!.maxCostNanos });
+    limits.push(...overPerJobLimit(payer, added).map((budget) => limitOf(one.id, budget)));
+    if (payer.agentCostNanos + added > payer.maxCostNanos) limits.push({ name: one.id, action: "hold" });
   }
   return limits.filter(({ action }) => action !== "alert_only");
 }

@@ -318,6 +318,7 @@ type HandWrittenCommand =
       paused?: boolean;
     }
   | { verb: "scheduleSlots"; slots: ReportedSlots[] }
+  | { verb: "continueCall"; jobId: string; parentId: string; step: string }
   | { verb: "tick" }
   | { verb: "leadership"; pauseMs: number };
 

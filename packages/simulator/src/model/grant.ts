@@ -70,6 +70,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       takeTurn(queue, job);
       job.attempt++;
       job.outputSent = 0;
+      for (const step of job.steps) step.dormant &&= "requested";
       job.fence = ++state.fences;
       job.workerId = from.workerId;
       job.hostname = from.hostname;

@@ -1,11 +1,20 @@
 // Holds in the model, and the decisions that people make about them.
 
+import { ancestorTotals, payersOf } from "./ancestors.js";
 import { exceededBy, stillOverBudget } from "./budgets.js";
 import type { CommandOf, Outcome } from "./command.js";
-import { withAncestors } from "./inheritance.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import type { Handlers, Job, State } from "./state.js";
-import { findStep, finishStep, isLate, isOpenQuestion, reviseSteps, rewindSteps, type Step } from "./steps.js";
+import {
+  findStep,
+  finishStep,
+  isLate,
+  isOpenQuestion,
+  isUnhandledFailure,
+  reviseSteps,
+  rewindSteps,
+  type Step,
+} from "./steps.js";
 import { ended } from "./workflows.js";
 
 export interface Hold {
@@ -13,7 +22,6 @@ export interface Hold {
   /** A `HoldKind` in lower case. */
   kind: string;
   reason: string;
-  createdMs?: number;
   step?: string;
   nanos?: number;
   /** The limits that the amount of a reservation exceeded. */
@@ -25,9 +33,7 @@ export const decisionCommands: Handlers = { approve: decide, reject: decide, rev
 export const isQuestion = ({ kind }: Hold): boolean => kind === "question";
 export const isBudgetHold = ({ kind }: Hold): boolean => ["budget", "job_budget", "reservation"].includes(kind);
 export const needsDecision = ({ kind }: Hold): boolean =>
-  ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected", "descendant", "repetition"].includes(
-    kind,
-  );
+  ["operator", "handler", "policy", "max_iterations", "max_cost", "rejected", "repetition"].includes(kind);
 
 export function newHoldId(state: State, job: Job): string {
   const id = `hold_${state.nowMs.toString(36)}_${job.seq.toString(36)}_${(job.holdIds.length + 1).toString(36)}`;
@@ -43,26 +49,24 @@ export function hold(state: State, job: Job, content: Omit<Hold, "id">): void {
   state.leaveLine(job);
   state.endLease(job);
   job.state = "held";
-  job.holds.unshift({ ...content, id: newHoldId(state, job), createdMs: state.nowMs });
+  job.holds.unshift({ ...content, id: newHoldId(state, job) });
   job.takesMerges = false;
   job.reservesFirst ||= content.kind === "reservation";
   if (isBudgetHold(job.holds[0])) state.budgetHeld.push(job);
-  for (const ancestor of withAncestors(state, job).slice(0, -1)) {
-    if (needsDecision(job.holds[0]) && ancestor.undecidedHolds++ === 0) ancestor.countedSinceMs = state.nowMs;
-    ancestor.limitsDescendants ||= content.kind === "job_budget" || content.kind === "reservation";
-  }
+  if (needsDecision(job.holds[0])) noteIntervention(state, job);
 }
 
-function removeHold(state: State, job: Job, over: Hold): void {
+export function noteIntervention(state: State, job: Job): void {
+  for (const totals of ancestorTotals(state, job)) totals.hasIntervention = true;
+}
+
+function removeHold(job: Job, over: Hold): void {
   job.holds = job.holds.filter((one) => one !== over);
-  for (const ancestor of withAncestors(state, job).slice(0, -1))
-    if (needsDecision(over) && ancestor.undecidedHolds > 0 && over.createdMs! >= ancestor.countedSinceMs!)
-      ancestor.undecidedHolds--;
 }
 
 /** Ends one hold. A job without other holds goes on waiting for its steps or its time, or becomes pending. */
 export function endHold(state: State, job: Job, over: Hold): void {
-  removeHold(state, job, over);
+  removeHold(job, over);
   if (isBudgetHold(over)) state.stopReviewing(job);
   if (job.holds.length > 0) return;
   if (job.suspension) job.state = "scheduled";
@@ -75,34 +79,30 @@ export function restoreHolds(state: State, job: Job): void {
   for (const earlier of job.holds.splice(0).reverse())
     if (needsDecision(earlier) || (isBudgetHold(earlier) && stillOverBudget(state, job, earlier)))
       hold(state, job, earlier);
-  holdForDescendants(state, job);
-  job.countedSinceMs = state.nowMs + 1;
 }
 
-function holdForDescendants(state: State, job: Job): void {
-  if (job.undecidedHolds > 0 && !job.holds.some(({ kind }) => kind === "descendant"))
-    hold(state, job, { kind: "descendant", reason: "the job may repeat a child job that was held or rejected" });
-}
+const replacesChild = {
+  kind: "repetition",
+  reason: "the job may replace a child job that was held, rejected or moved",
+};
+const isCall = ({ kind }: Step): boolean => kind === "call";
 
-/** Holds a retried job if it would duplicate an unfinished child, or use an approval for a second time. */
-export function holdRepetition(state: State, job: Job, before: Pick<Job, "state" | "steps">): void {
+/** Returns the hold of a retried job that would replace a stopped child, or use an approval for a second time. */
+export function repetitionHold(
+  state: State,
+  job: Job,
+  before: Pick<Job, "state" | "steps">,
+): Omit<Hold, "id"> | undefined {
   const removed = before.steps.filter((step) => !job.steps.includes(step));
+  const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};
+  if (hasIntervention && (job.hasUnrecordedChildren || removed.some(isCall))) return replacesChild;
   const isApproved =
-    (job.checkpoint && (job.wasApproved || job.hasApprovedDescendant)) ||
-    job.steps.some((step) => step.approved || (step.kind === "call" && job.hasApprovedDescendant));
-  const repeats =
-    before.state === "completed" || removed.some((step) => step.kind === "call" || step.state === "completed");
-  if (!holdForLiveChild(state, job, removed) && isApproved && repeats)
-    hold(state, job, { kind: "repetition", reason: "the job may repeat work without asking for approval again" });
-}
-
-/** Holds a job if one of these steps has been removed although its child is unfinished, and reports whether it did. */
-function holdForLiveChild(state: State, job: Job, steps: Step[]): boolean {
-  const removed = steps.filter((step) => !step.detached && !job.steps.includes(step));
-  if (removed.flatMap((step) => state.jobs.get(step.childJobId) ?? []).every(ended)) return false;
-  const reason = "the job would call a child job again, although the earlier one has not finished";
-  hold(state, job, { kind: "repetition", reason });
-  return true;
+    (job.checkpoint && (job.wasApproved || hasApproval)) ||
+    job.steps.some((step) => step.approved || (isCall(step) && hasApproval)) ||
+    payersOf(state, job).some((one) => one.job !== job && (one.wasApproved || one.totals!.hasApproval));
+  const repeats = before.state === "completed" || removed.some((step) => isCall(step) || step.state === "completed");
+  const reason = "the job may repeat work without asking for approval again";
+  return isApproved && repeats ? { kind: "repetition", reason } : undefined;
 }
 
 const refused = (reason: string, message?: string): Outcome => ({
@@ -125,8 +125,7 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const step = findStep(job, decided.step!)!;
     if (!holdId || verb === "revise") return refused("WRONG_STATE");
     if (isLate(state, step)) return refused("STALE_HOLD");
-    for (const ancestor of withAncestors(state, job).slice(0, -1))
-      ancestor.hasApprovedDescendant ||= verb === "approve";
+    for (const totals of ancestorTotals(state, job)) totals.hasApproval ||= verb === "approve";
     job.wasApproved ||= verb === "approve";
     finishStep(state, job, step, { trigger: "answer", approved: verb === "approve", note });
   } else if (verb === "reject") reject(state, job, decided, note);
@@ -159,24 +158,18 @@ function releaseRefusal(state: State, job: Job, decided: Hold, overruled: string
   return isForbidden ? { kind: "refused", code: "permission_denied", reason: "FORBIDDEN" } : undefined;
 }
 
-/** Lets a held job repeat the steps that `remove` removes. A call among them may replace a held or rejected child. */
-function repeatSteps(state: State, job: Job, remove: () => void): void {
-  const calls = job.steps.filter(({ kind }) => kind === "call");
-  remove();
-  if (calls.some((call) => !job.steps.includes(call))) holdForDescendants(state, job);
-}
-
 function prepareRelease(state: State, job: Job, decided: Hold): void {
   if (decided.kind === "unknown_limit" && job.uses.length === 0) joinLimits(state, job);
   if (decided.kind !== "failed_sequence") return;
   const before = { ...job };
-  repeatSteps(state, job, () => rewindSteps(job, {}));
-  holdRepetition(state, job, before);
+  rewindSteps(state, job, {});
+  const repetition = job.usesSteps && repetitionHold(state, job, before);
+  if (repetition) hold(state, job, repetition);
 }
 
 function reject(state: State, job: Job, decided: Hold, note: string): void {
   if (decided.kind !== "rejected") {
-    removeHold(state, job, decided);
+    removeHold(job, decided);
     const reason = `a reviewer has rejected the job${decided.reason && ` (${decided.reason})`}`;
     hold(state, job, { kind: "rejected", reason });
   }
@@ -196,7 +189,8 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   const from = findStep(job, fromStep ?? "");
   const kept = job.steps.filter((step) => step !== from && step.afterVersion < (from?.finishedVersion || Infinity));
   const usesOldInput = kept.some(
-    (step) => step.kind === "call" && (step.state === "open" || job.hasApprovedDescendant),
+    (step) =>
+      isCall(step) && (step.state === "open" || isUnhandledFailure(job, step) || state.totals.get(job)?.hasApproval),
   );
   if ((payload || checkpoint) && !command.fromStart && usesOldInput) return refused("WRONG_STATE");
   if (payload) job.payload = payload;
@@ -205,9 +199,10 @@ function revise(state: State, job: Job, decided: Hold, command: CommandOf<"revis
   job.revisions++;
   job.attemptsBefore = job.attempt;
   job.approved = undefined;
-  const finished = job.steps.filter((step) => step.state !== "open");
-  repeatSteps(state, job, () => reviseSteps(state, job, command));
-  holdForLiveChild(state, job, finished);
+  const calls = job.steps.filter(isCall);
+  reviseSteps(state, job, command);
+  if (state.totals.get(job)?.hasIntervention && calls.some((call) => !job.steps.includes(call)))
+    hold(state, job, replacesChild);
   prepareRelease(state, job, decided);
   for (const other of job.holds) if (other !== decided && !isQuestion(other)) other.id = newHoldId(state, job);
   endHold(state, job, decided);

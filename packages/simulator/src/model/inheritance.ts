@@ -1,10 +1,10 @@
 // What a child gets from its parent in the model. Random programs stay far below the length at which a lineage is cut.
 
 import { addJob } from "./add.js";
+import { joinFamily } from "./ancestors.js";
 import { maxCostOf, tagTargets } from "./budgets.js";
 import type { ChainJob, NewJob } from "./command.js";
 import type { Job, State } from "./state.js";
-import { ended, namespaceOf } from "./workflows.js";
 
 /** The ancestors of a child, and the queues, tags and maximum cost that they had when they added their children. */
 export interface Lineage {
@@ -47,21 +47,20 @@ function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">)
   };
 }
 
-export function addChild(state: State, parent: Job, child: NewJob): ReturnType<typeof addJob> {
+export function addChild(state: State, parent: Job, child: NewJob, isCall = false): ReturnType<typeof addJob> {
   const added = addJob(state, withInheritance(parent, child));
-  if (isChildOf(parent, child) && (added.status === "pending" || added.status === "scheduled"))
-    state.jobs.get(added.jobId)!.lineage = {
-      ancestors: withAncestors(state, parent),
-      queues: [...(parent.lineage?.queues ?? []), parent.queue],
-      tags: [...(parent.lineage?.tags ?? []), ...tagTargets(parent)],
-      maxCostNanos: maxCostOf(parent),
-    };
+  if (!isChildOf(parent, child) || (added.status !== "pending" && added.status !== "scheduled")) return added;
+  parent.hasUnrecordedChildren ||= !isCall;
+  setLineage(state, state.jobs.get(added.jobId)!, {
+    ancestors: [...(parent.lineage?.ancestors ?? []), parent],
+    queues: [...(parent.lineage?.queues ?? []), parent.queue],
+    tags: [...(parent.lineage?.tags ?? []), ...tagTargets(parent)],
+    maxCostNanos: maxCostOf(parent),
+  });
   return added;
 }
 
-/** Returns a job's unfinished ancestors, outermost first, and then the job itself. */
-export function withAncestors(state: State, job: Job): Job[] {
-  const counts = (one: Job): boolean =>
-    state.jobs.has(one.id) && !ended(one) && namespaceOf(one.queue) === namespaceOf(job.queue);
-  return [...(job.lineage?.ancestors ?? []).filter(counts), job];
+export function setLineage(state: State, job: Job, lineage: Lineage | undefined): void {
+  job.lineage = lineage;
+  joinFamily(state, job);
 }

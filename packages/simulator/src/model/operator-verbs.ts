@@ -1,10 +1,20 @@
 // The commands with which operators manage jobs and queues, in the model.
 
+import { joinFamily } from "./ancestors.js";
 import { releaseSoon } from "./budgets.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
+import { mayRetryAlone, reattachChild } from "./continuation.js";
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
-import { type Hold, hold, holdRepetition, isBudgetHold, needsDecision, restoreHolds } from "./holds.js";
+import {
+  type Hold,
+  hold,
+  isBudgetHold,
+  needsDecision,
+  noteIntervention,
+  repetitionHold,
+  restoreHolds,
+} from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
@@ -62,18 +72,27 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, job.state),
     };
   }
-  const holder = ended(job) && command.verb !== "delete" ? state.holder(job.lock) : undefined;
+  if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job) };
+  if (!mayRetryAlone(state, job)) return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  return retryFinishedJob(state, job, command);
+}
+
+export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>): Outcome {
+  const holder = state.holder(job.lock);
   if (holder && holder !== job.id)
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
-  const joinsLimits = ended(job) && command.verb !== "delete";
-  const unknown = joinsLimits && unknownLimit(state, job);
+  const unknown = unknownLimit(state, job);
   if (unknown) return unknown;
-  if (fromStep && !findStep(job, fromStep)) return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
-  if (joinsLimits) joinLimits(state, job);
-  const before = joinsLimits && { state: job.state, steps: job.steps };
-  if (before) rewindSteps(job, command);
+  if (command.fromStep && !findStep(job, command.fromStep))
+    return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
+  joinLimits(state, job);
+  joinFamily(state, job);
+  const before = { state: job.state, steps: job.steps };
+  rewindSteps(state, job, command);
+  const repetition = repetitionHold(state, job, before);
+  if (repetition) state.endings.push(() => hold(state, job, repetition));
   const status = steps[command.verb](state, job);
-  if (before) holdRepetition(state, job, before);
+  reattachChild(state, job);
   return { kind: "done", status };
 }
 
@@ -183,7 +202,9 @@ function move(state: State, command: CommandOf<"move">): Outcome {
     joinSequence(state, job);
   }
   if (job.state === "pending") state.makePending(job);
-  if (state.budgetHeld.includes(job) || job.limitsDescendants) releaseSoon(state);
+  if (leavesQueue && job.usesSteps) noteIntervention(state, job);
+  if (state.budgetHeld.includes(job) || (!ended(job) && job.hasDescendants && state.budgetHeld.length > 0))
+    releaseSoon(state);
   return { kind: "done", status: "moved" };
 }
 

@@ -1,6 +1,7 @@
 // The state of the reference model, and the changes of a job that several commands share.
 
-import { type Bucket, type Budget, releaseSoon } from "./budgets.js";
+import { leaveFamily, type Totals } from "./ancestors.js";
+import type { Bucket, Budget } from "./budgets.js";
 import type { BulkTask } from "./bulk.js";
 import type {
   Agent,
@@ -111,17 +112,13 @@ export interface Job {
   /** Whether the job has asked for a reservation, and has reported no unreserved cost since. */
   reservesFirst?: boolean;
   lineage?: Lineage;
-  descendantCostNanos: number;
-  /** How many holds of its descendants needed a decision, and were not approved. */
-  undecidedHolds: number;
-  /** When that number last rose from 0, or the job was retried. */
-  countedSinceMs?: number;
-  /** Whether a question of one of its descendants was approved. */
-  hasApprovedDescendant?: boolean;
+  hasDescendants?: boolean;
+  /** Whether it has added a child without a call step. */
+  hasUnrecordedChildren?: boolean;
+  /** Set if a call step has added the job. `dueMs` is when it was first due. */
+  call?: { detached: boolean; dueMs?: number };
   /** Whether one of its own questions was ever approved. */
   wasApproved?: boolean;
-  /** Whether a per-job limit or a reservation has held one of its descendants. */
-  limitsDescendants?: boolean;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;
   batchId: string;
@@ -274,6 +271,8 @@ export class State {
   chainsCreated = 0;
   chains: Chain[] = [];
   /** The outcomes of each parent's children, by `familyOf`. The parent need not exist. */
+  /** The totals of the jobs that have descendants. */
+  readonly totals = new Map<Job, Totals>();
   readonly families = new Map<string, { outcomes: JobOutcomes; endedMs: number }>();
   /** The jobs that finished in the current command, and other work for its end. `follow` handles both in order. */
   readonly endings: (Ending | (() => unknown))[] = [];
@@ -395,10 +394,10 @@ export class State {
 
   /** Call this when a job has finished or was deleted. */
   ended(job: Job, outcome: JobOutcome, { error = "", result = "", sentResult = "", exit = false } = {}): void {
-    if (job.limitsDescendants) releaseSoon(this);
-    job.overruled = job.reservesFirst = job.limitsDescendants = false;
+    job.overruled = job.reservesFirst = false;
     job.approved = undefined;
     forfeitReservations(this, job);
+    leaveFamily(this, job);
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && job.lock)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
     else this.release(job);

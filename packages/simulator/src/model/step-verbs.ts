@@ -3,6 +3,7 @@
 import { refusalOfAll } from "./admit.js";
 import { chargeStep, enforcePerJobBudget, exceededBy, holdForBudget, isReport, nanos, reserve } from "./budgets.js";
 import type { CommandOf, Outcome, StepUpdate, StepUpdateOutcome, StepWrite } from "./command.js";
+import { continueCall } from "./continuation.js";
 import { newHoldId } from "./holds.js";
 import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
 import { addOutput } from "./output.js";
@@ -22,6 +23,7 @@ import { ended } from "./workflows.js";
 export const stepCommands: Handlers = {
   writeSteps: (state, { updates }) => ({ kind: "stepsWritten", results: updates.map((one) => update(state, one)) }),
   signal,
+  continueCall: (state, command) => continueCall(state, command),
 };
 
 const waitMsMax = 366 * 86_400_000;
@@ -181,8 +183,10 @@ function startWait(state: State, job: Job, write: StepWrite): void {
 }
 
 function startCall(state: State, job: Job, write: StepWrite): void {
-  const childJobId = addChild(state, job, write.call!.job).jobId;
-  state.jobs.get(childJobId)!.inStartedWorkflow = true;
+  const childJobId = addChild(state, job, write.call!.job, true).jobId;
+  const child = state.jobs.get(childJobId)!;
+  child.inStartedWorkflow = child.usesSteps = true;
+  child.call = { detached: write.call!.detached ?? false, dueMs: child.dueMs };
   changeStep(state, job, addStep(state, job, write), { childJobId });
 }
 

@@ -3,7 +3,8 @@
 
 import { charge, reservedBy } from "./budgets.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
-import { isQuestion, newHoldId, questionHold } from "./holds.js";
+import { reopenCall } from "./continuation.js";
+import { isQuestion, questionHold } from "./holds.js";
 import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 import { ended, type JobOutcome } from "./workflows.js";
@@ -21,6 +22,8 @@ export interface Step extends StepRecord {
   version: number;
   /** The fencing token of the lease under which a failure of the step's function was last reported. */
   settledFence?: number;
+  /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
+  dormant?: "until leased" | "requested";
 }
 
 export const isOpen = (step: Step): boolean => step.state === "open";
@@ -30,7 +33,8 @@ export const findStep = (job: Job, name: string): Step | undefined => job.steps.
 /** Changes a step, which increases the version of the job's steps. */
 export function changeStep(state: State, job: Job, step: Step, change: Partial<Step> = {}): void {
   Object.assign(step, change, { version: ++job.stepsVersion });
-  if (!isOpen(step)) Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version });
+  if (!isOpen(step))
+    Object.assign(step, { finishedAtMs: state.nowMs, finishedVersion: step.version, dormant: undefined });
 }
 
 const inOrderOfChange = (steps: Step[]): Step[] => steps.toSorted((a, b) => a.version - b.version);
@@ -85,10 +89,8 @@ export function forfeitReservations(state: State, job: Job): void {
     });
 }
 
-const isRejected = ({ holds }: Job): boolean => holds.some(({ kind }) => kind === "rejected");
-
 /** Cancels a job's open steps, and at the end of the command their children, unless these are detached. */
-export function closeSteps(state: State, job: Job, among = job.steps, wasRejected = isRejected(job)): void {
+export function closeSteps(state: State, job: Job, among = job.steps): void {
   job.suspension = undefined;
   for (const step of inOrderOfChange(among).filter(isOpen)) {
     changeStep(state, job, step, { state: "cancelled" });
@@ -96,12 +98,6 @@ export function closeSteps(state: State, job: Job, among = job.steps, wasRejecte
     state.endings.push(() => {
       const child = state.jobs.get(step.childJobId);
       if (!child || ended(child)) return;
-      if (wasRejected && !isRejected(child))
-        child.holds.unshift({
-          id: newHoldId(state, child),
-          kind: "rejected",
-          reason: "a reviewer has rejected or revised the job's parent",
-        });
       child.releaseReason = "its parent no longer waits for it";
       cancelJob(state, child);
     });
@@ -120,19 +116,32 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   });
 }
 
-/** Removes the steps that a retry of a finished job runs again. The signals that they had taken become unread. */
-export function rewindSteps(job: Job, { fromStep = "", fromStart = false }): void {
-  const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+const follows = (later: Step, earlier: Step): boolean => earlier.finishedVersion <= later.afterVersion;
+
+export function isUnhandledFailure(job: Job, step: Step): boolean {
+  return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+}
+
+/**
+ * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
+ * has chosen it. The signals that they had taken become unread.
+ */
+export function rewindSteps(state: State, job: Job, { fromStep = "", fromStart = false }): void {
   const from = findStep(job, fromStep);
-  const isRemoved = (step: Step): boolean => {
+  const isChosen = (step: Step): boolean =>
+    from ? step === from || follows(step, from) : fromStart || job.state === "completed";
+  const isUndone = (step: Step): boolean => {
     // A race is decided again if its winner runs again.
-    if (step.trigger === "step" && isRemoved(findStep(job, step.triggerName)!)) return true;
-    if (step.state === "cancelled") return true;
-    if (from) return step === from || follows(step, from);
-    if (fromStart || job.state === "completed") return true;
-    return step.state === "failed" && !job.steps.some((other) => follows(other, step));
+    if (step.trigger === "step" && isUndone(findStep(job, step.triggerName)!)) return true;
+    return step.state === "cancelled" || isChosen(step) || (!from && isUnhandledFailure(job, step));
   };
-  removeSteps(job, inOrderOfChange(job.steps).filter(isRemoved));
+  const undone = inOrderOfChange(job.steps).filter(isUndone);
+  const continued = undone.filter((step) => step.kind === "call" && !isChosen(step));
+  removeSteps(
+    job,
+    undone.filter((step) => !continued.includes(step)),
+  );
+  for (const call of continued) reopenCall(state, job, call);
 }
 
 /** Removes the steps that a reviewer has chosen, all questions if the job gets new input, and what waits for either. */
@@ -150,7 +159,7 @@ export function reviseSteps(
   };
   const removed = inOrderOfChange(job.steps).filter(isRemoved);
   if (removed.length === 0) return;
-  closeSteps(state, job, removed, Boolean(payload || checkpoint));
+  closeSteps(state, job, removed);
   job.holds = job.holds.filter((one) => !isQuestion(one));
   removeSteps(job, removed);
 }
@@ -166,7 +175,9 @@ function removeSteps(job: Job, removed: Step[]): void {
 
 export function stepsRecord({ steps, signals }: Job): StepsRecord {
   return {
-    steps: steps.map(({ made: _made, version: _version, settledFence: _settledFence, ...record }) => record),
+    steps: steps.map(
+      ({ made: _made, version: _version, settledFence: _settledFence, dormant: _dormant, ...record }) => record,
+    ),
     unreadSignals: signals.map(({ name, value }) => ({ name, value })),
   };
 }

@@ -8,7 +8,7 @@ import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
 import { hold } from "./holds.js";
-import { addChild, hasBadTags, withInheritance } from "./inheritance.js";
+import { addChild, hasBadTags, setLineage, withInheritance } from "./inheritance.js";
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
@@ -274,7 +274,8 @@ function replay(state: State, command: CommandOf<"replay">): Outcome {
   const refusal = refusalOf(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);
-  if (added.status === "pending" || added.status === "scheduled") state.jobs.get(added.jobId)!.lineage = job.lineage;
+  if (added.status === "pending" || added.status === "scheduled")
+    setLineage(state, state.jobs.get(added.jobId)!, job.lineage);
   const rejection = job.holds.find(({ kind }) => kind === "rejected");
   if (rejection) hold(state, state.jobs.get(added.jobId)!, rejection);
   return { kind: "enqueued", jobId: added.jobId, status: rejection ? "held" : added.status, logIndex: state.index };

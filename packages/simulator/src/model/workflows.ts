@@ -1,6 +1,7 @@
 // The relations between jobs in the model: batches, chains, parents and dependencies.
 
 import { addJob } from "./add.js";
+import { forgetTotals } from "./ancestors.js";
 import type {
   BatchCallback,
   BatchRecord,
@@ -12,6 +13,7 @@ import type {
   NewJob,
   Outcome,
 } from "./command.js";
+import { setLineage } from "./inheritance.js";
 import type { Job, State } from "./state.js";
 
 /** The outcome of a job in a batch, or of a child. */
@@ -142,7 +144,7 @@ export function follow(state: State): void {
 /** Handles the consequences of the jobs that were deleted with their queue. It runs at the end of the entry. */
 export function followSwept(state: State): void {
   if (state.swept.length === 0) return;
-  for (const job of state.swept.splice(0)) state.ended(job, "deleted");
+  for (const job of state.swept.splice(0).sort((a, b) => a.seq - b.seq)) state.ended(job, "deleted");
   for (const ending of state.endings.splice(0)) (typeof ending === "function" ? ending : ending.next?.add)?.();
   for (const batch of state.batches.values()) completeWhenDone(state, batch);
   follow(state);
@@ -207,7 +209,7 @@ function addStep(
     { ...options, queue, payload: JSON.stringify({ ...rest, ...own }) },
     { chain, spec, step },
   );
-  state.jobs.get(jobId)!.lineage = lineage;
+  setLineage(state, state.jobs.get(jobId)!, lineage);
   chain.jobs.set(step, jobId);
   return jobId;
 }
@@ -331,6 +333,7 @@ export function forget(state: State, endedBeforeMs: number): void {
   for (const [id, { outcomes, completedMs }] of state.batches)
     if (over(outcomes, completedMs)) state.batches.delete(id);
   for (const [id, { outcomes, endedMs }] of state.families) if (over(outcomes, endedMs)) state.families.delete(id);
+  forgetTotals(state, endedBeforeMs);
   state.chains = state.chains.filter(({ endedMs }) => (endedMs ?? Infinity) >= endedBeforeMs);
 }
 

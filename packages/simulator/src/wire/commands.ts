@@ -5,6 +5,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { BulkChunkCommandSchema, BulkStartCommandSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import {
+  ContinueCallCommandSchema,
   FinishedJobCommandSchema,
   LeadershipCommandSchema,
   ScheduleSlotsCommandSchema,
@@ -42,6 +43,7 @@ export function methodOf(verb: Verb) {
 const internalSchemas: Partial<Record<Verb, DescMessage>> = {
   bulk: BulkChunkCommandSchema,
   bulkStart: BulkStartCommandSchema,
+  continueCall: ContinueCallCommandSchema,
   leadership: LeadershipCommandSchema,
   scheduleSlots: ScheduleSlotsCommandSchema,
 };

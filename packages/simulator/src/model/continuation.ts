@@ -1,0 +1,81 @@
+// How a call keeps its child in the model, when either the parent or the child is retried.
+
+import type { CommandOf, Outcome } from "./command.js";
+import { retryFinishedJob } from "./operator-verbs.js";
+import type { Job, State } from "./state.js";
+import { changeStep, findStep, finishStep, isOpen, type Step } from "./steps.js";
+import { ended } from "./workflows.js";
+
+/** Makes a failed or cancelled call wait for its child again. */
+export function reopenCall(state: State, job: Job, call: Step): void {
+  const child = state.jobs.get(call.childJobId);
+  const dormant = !child || ended(child) ? "until leased" : undefined;
+  changeStep(state, job, call, {
+    state: "open",
+    errorReason: "",
+    finishedVersion: 0,
+    finishedAtMs: undefined,
+    dormant,
+  });
+}
+
+/** Returns the calls that the leader has to continue. */
+export function callsToContinue({ jobs }: State): CommandOf<"continueCall">[] {
+  return [...jobs.values()].flatMap((job) =>
+    job.steps
+      .filter(({ dormant }) => dormant === "requested")
+      .map(({ name, childJobId }) => ({ verb: "continueCall", jobId: childJobId, parentId: job.id, step: name })),
+  );
+}
+
+export function continueCall(state: State, { jobId, parentId, step }: CommandOf<"continueCall">): Outcome {
+  const parent = state.jobs.get(parentId);
+  const call = parent && findStep(parent, step);
+  if (!parent || !call?.dormant || call.childJobId !== jobId) return { kind: "silent" };
+  const child = state.jobs.get(jobId);
+  if (!child) finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DELETED" });
+  else if (child.state === "completed") finishStep(state, parent, call, { result: child.result });
+  else if (retryFinishedJob(state, child, { verb: "retry", jobId }).kind === "refused")
+    finishStep(state, parent, call, { state: "failed", errorReason: "CHILD_DEAD" });
+  else keepDelay(state, child);
+  return { kind: "silent" };
+}
+
+function keepDelay(state: State, child: Job): void {
+  const dueMs = child.call!.dueMs;
+  if (child.startedMs !== undefined || dueMs === undefined || dueMs <= state.nowMs) return;
+  state.leaveLine(child);
+  if (child.state !== "held") child.state = "scheduled";
+  child.dueMs = dueMs;
+  child.expireMs &&= dueMs + child.expireAfterMs!;
+}
+
+function originOf(state: State, child: Job): [Job, Step] | undefined {
+  const parent = state.jobs.get(child.parentId);
+  const call = parent?.steps.find(({ childJobId }) => childJobId === child.id);
+  return parent && call && !ended(parent) ? [parent, call] : undefined;
+}
+
+function takesOutcome(parent: Job, call: Step): boolean {
+  if (isOpen(call)) return true;
+  const follows = (step: Step): boolean =>
+    step.afterVersion >= call.version || (step.trigger === "step" && step.triggerName === call.name);
+  return call.state === "failed" && parent.suspension !== undefined && !parent.steps.some(follows);
+}
+
+/** Reports whether a finished job may be retried without its parent. */
+export function mayRetryAlone(state: State, job: Job): boolean {
+  if (!job.call || job.call.detached) return true;
+  const origin = originOf(state, job);
+  if (!origin || job.state === "completed") return false;
+  return origin[0].holds.every(({ kind }) => kind === "question") && takesOutcome(...origin);
+}
+
+/** Makes the parent wait for a child that runs again, if it still can. */
+export function reattachChild(state: State, child: Job): void {
+  const origin = originOf(state, child);
+  if (!origin || !takesOutcome(...origin)) return;
+  if (!isOpen(origin[1])) reopenCall(state, ...origin);
+  origin[1].dormant = undefined;
+  child.inStartedWorkflow = true;
+}
